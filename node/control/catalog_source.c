@@ -19,7 +19,7 @@ static struct catalog_source *catalog_source(const struct control *control);
 
 static void catalog_source_refresh(struct control *control);
 
-static void told(struct control *control)
+static void notify_catalog(struct control *control)
 {
     CONTROL_NOTIFY(on_catalog_advanced, control);
     request_visible(control);
@@ -41,7 +41,7 @@ static void take_read(struct control *control)
         control->visible = catalog_source(control)->read;
         catalog_source(control)->read = NULL;
         CONTROL_NOTIFY(on_catalog, control);
-        told(control);
+        notify_catalog(control);
     } else {
         /* The previous version keeps serving; the next change tries again. */
         log_event(LOG_ERROR, "control", "catalog unreadable",
@@ -71,7 +71,7 @@ static void catalog_source_refresh(struct control *control)
         (visible->catalog.is_indexed || !wants_index)) {
         if (visible->applied < control->visible_index)
             visible->applied = control->visible_index;
-        told(control);
+        notify_catalog(control);
         return;
     }
     if (catalog_source(control)->is_reading) {

@@ -23,7 +23,7 @@ static void drain_over(uv_timer_t *timer)
     control_end(control, GW_OK, "");
 }
 
-static bool has_heirs(const struct control *control)
+static bool has_successors(const struct control *control)
 {
     unsigned voters = 0;
 
@@ -48,7 +48,7 @@ static void await_handover(uv_timer_t *timer)
 {
     struct control *control = timer->data;
 
-    if (control_is_leader(control) && has_heirs(control) &&
+    if (control_is_leader(control) && has_successors(control) &&
         control_now_ms(control) < control->drain_until_ms)
         return;
     if (!control->is_handing_over) {

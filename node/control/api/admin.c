@@ -131,9 +131,9 @@ static void refuse(struct http_call *call, enum result code, const char *sentenc
 
 /* Authenticates the client and finds its rights. With `guesses`, an address that has
  * sent too many wrong tokens is rejected, whatever it sends. */
-static enum result let_in(const struct control *control, const struct http_call *call,
-                          struct login_throttle *login_throttle, struct rbac *ret_rights,
-                          struct error *err)
+static enum result authenticate(const struct control *control, const struct http_call *call,
+                                struct login_throttle *login_throttle,
+                                struct rbac *ret_rights, struct error *err)
 {
     struct admin_client admin_client = {.is_local = call->transport == STREAM_UNIX,
                                         .identity = call->identity,
@@ -170,7 +170,7 @@ static bool is_still_authorized(const struct control *control, const struct http
     struct error err = ERROR_NONE;
     struct rbac rights;
 
-    return !call->is_gone && (let_in(control, call, NULL, &rights, &err) == GW_OK ||
+    return !call->is_gone && (authenticate(control, call, NULL, &rights, &err) == GW_OK ||
                               dashboard_rights(control, call, &rights));
 }
 
@@ -183,7 +183,7 @@ static size_t body_limit_of(const struct http_call *call, void *owner)
     struct error err = ERROR_NONE;
     struct rbac rights;
 
-    return let_in(control, call, &control->login_throttle, &rights, &err) == GW_OK
+    return authenticate(control, call, &control->login_throttle, &rights, &err) == GW_OK
                ? CONTROL_BODY_MAX
                : STRANGER_BODY_MAX;
 }
@@ -194,7 +194,8 @@ static void handle(struct http_call *call, void *owner)
     struct error err = ERROR_NONE;
     struct rbac rights;
 
-    enum result result = let_in(control, call, &control->login_throttle, &rights, &err);
+    enum result result =
+        authenticate(control, call, &control->login_throttle, &rights, &err);
     if (dashboard_serve(control, call, result == GW_OK))
         return;
     if (result == GW_UNAUTHORISED && dashboard_rights(control, call, &rights))

@@ -34,7 +34,7 @@ struct creating {
     uint64_t expires_ms;
 };
 
-static void answer(struct request *request, const struct creating *creating)
+static void respond(struct request *request, const struct creating *creating)
 {
     struct buffer text;
     struct emit emit;
@@ -66,7 +66,7 @@ static void created(struct control_call *call)
     struct request *request = creating->request;
 
     if (call->member.result == GW_OK)
-        answer(request, creating);
+        respond(request, creating);
     else
         request_fail_call(request, call);
     token_wipe(&creating->token);

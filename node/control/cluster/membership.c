@@ -77,7 +77,7 @@ static bool wants_vote(const struct node_entry *node)
     return strcmp(node->role, "standby") != 0;
 }
 
-static bool is_named(const struct node_entry *node)
+static bool has_explicit_role(const struct node_entry *node)
 {
     return strcmp(node->role, "voter") == 0 || nodes_is_witness(node);
 }
@@ -149,9 +149,9 @@ static void emit_common(struct emit *emit, bool is_done, bool changed, const cha
         emit_cstring(emit, why);
 }
 
-static void write_answer(struct request *request, const struct node_entry *node,
-                         const char *wanted, const char *role, bool is_done, bool changed,
-                         const char *why)
+static void write_response(struct request *request, const struct node_entry *node,
+                           const char *wanted, const char *role, bool is_done, bool changed,
+                           const char *why)
 {
     struct emit emit;
 
@@ -350,8 +350,8 @@ static void delete_record(struct request *request, const struct node_entry *node
                                           .actor = request_audit(request)};
     struct buffer command;
 
-    write_answer(request, node, "removed", line == NULL ? "standby" : line->role, true,
-                 true, "");
+    write_response(request, node, "removed", line == NULL ? "standby" : line->role, true,
+                   true, "");
     buffer_init(&command, 0);
     propose(request, node_remove_encode(&command, &header, node->id), &command);
 }
@@ -370,7 +370,7 @@ static void remove_node(struct request *request)
             return;
         }
         snprintf(gone.name, sizeof gone.name, "%.*s", SLICE_ARG(request->parts[3]));
-        write_answer(request, &gone, "removed", "standby", true, false, "");
+        write_response(request, &gone, "removed", "standby", true, false, "");
         request_reply(request, 200, buffer_slice(&request->out));
         return;
     }
@@ -403,7 +403,7 @@ static void remove_node(struct request *request)
             ? "'%s' is the leader, and no other node has taken over yet"
             : "'%s' still votes; its vote first moves to another node, if one is available",
         node->name);
-    write_answer(request, node, "removed", line->role, false, true, why);
+    write_response(request, node, "removed", line->role, false, true, why);
     if (wants_vote(node))
         propose_role(request, node, SLICE("standby"));
     else
@@ -430,7 +430,7 @@ static void explain_waiting(const struct control *control, const struct member_l
             control->nodes.items[i].id == node->id || wants_vote(&control->nodes.items[i]);
     for (size_t i = 0; i < list->count; i++)
         named += list->lines[i].is_voter && list->lines[i].node != NULL &&
-                 is_named(list->lines[i].node);
+                 has_explicit_role(list->lines[i].node);
     if (willing < limit)
         limit = willing;
     limit -= limit % 2 == 0;
@@ -491,8 +491,8 @@ static void role(struct request *request)
     else if (!is_done)
         explain_waiting(control, &list, node, line, why);
     snprintf(wanted_text, sizeof wanted_text, "%.*s", SLICE_ARG(wanted));
-    write_answer(request, node, wanted_text, line == NULL ? "standby" : line->role, is_done,
-                 changed, why);
+    write_response(request, node, wanted_text, line == NULL ? "standby" : line->role,
+                   is_done, changed, why);
     if (changed)
         propose_role(request, node, wanted);
     else

@@ -7,13 +7,13 @@
 #include "raft/fsm/command.h"
 
 struct node_record_state {
-    bool has_told_record; /* the record matches gwd.yaml, or the update was rejected */
-    bool is_telling;      /* an update is in flight */
+    bool is_record_current; /* the record matches gwd.yaml, or the update was rejected */
+    bool is_updating;       /* an update is in flight */
 };
 
 static struct node_record_state *node_record_state(const struct control *control);
 
-static void record_told(struct control_call *call)
+static void on_record_updated(struct control_call *call)
 {
     struct control *control = call->control;
     enum result result = call->member.result;
@@ -21,7 +21,7 @@ static void record_told(struct control_call *call)
     size_t count;
     uint64_t word;
 
-    node_record_state(control)->is_telling = false;
+    node_record_state(control)->is_updating = false;
     if (result == GW_OK && call->member.type == MEMBER_FORWARD) {
         wire_init(&wire, buffer_slice(&call->member.reply));
         result = wire_read_array(&wire, &count) && wire_read_u64(&wire, &word) &&
@@ -30,7 +30,7 @@ static void record_told(struct control_call *call)
                      : GW_MALFORMED;
     }
     if (result == GW_OK || result == GW_INVALID)
-        node_record_state(control)->has_told_record =
+        node_record_state(control)->is_record_current =
             true; /* permanently rejected, or done */
     if (result == GW_INVALID)
         log_event(LOG_ERROR, "control", "the cluster refuses this node's place",
@@ -44,19 +44,19 @@ static bool differs(const char *have, const char *want)
     return want != NULL && want[0] != '\0' && strcmp(have, want) != 0;
 }
 
-static void node_status_tell_record(struct control *control)
+static void propose_own_record(struct control *control)
 {
     const struct node_entry *self = control_self(control);
     struct buffer payload;
 
-    if (self == NULL || node_record_state(control)->has_told_record ||
-        node_record_state(control)->is_telling || control_leader(control) == 0)
+    if (self == NULL || node_record_state(control)->is_record_current ||
+        node_record_state(control)->is_updating || control_leader(control) == 0)
         return;
     if (!differs(self->region, control->region) && !differs(self->zone, control->zone) &&
         !differs(self->peer, control->options.peer_advertise) &&
         !differs(self->admin, control->options.admin_advertise) &&
         !differs(self->version, CONTROL_VERSION)) {
-        node_record_state(control)->has_told_record = true;
+        node_record_state(control)->is_record_current = true;
         return;
     }
     const char *peer = control->options.peer_advertise;
@@ -78,13 +78,14 @@ static void node_status_tell_record(struct control *control)
                                               .wall_ms = time_wall_ms(),
                                               .actor = slice_from_string(self->name)};
         if (node_update_encode(&payload, &header, &record))
-            node_record_state(control)->is_telling = control_call(
-                control, MEMBER_PROPOSE, buffer_slice(&payload), 0, 0, record_told, NULL);
+            node_record_state(control)->is_updating =
+                control_call(control, MEMBER_PROPOSE, buffer_slice(&payload), 0, 0,
+                             on_record_updated, NULL);
     } else {
         buffer_append_byte(&payload, PEER_RPC_NODE_RECORD);
         node_record_pack(&payload, &record);
-        node_record_state(control)->is_telling = control_call(
-            control, MEMBER_FORWARD, buffer_slice(&payload), 0, 0, record_told, NULL);
+        node_record_state(control)->is_updating = control_call(
+            control, MEMBER_FORWARD, buffer_slice(&payload), 0, 0, on_record_updated, NULL);
     }
     buffer_deinit(&payload);
 }
@@ -118,14 +119,14 @@ static void propose_peer_record(struct control *control, struct member_forwarded
 static void on_tick_1s(struct control *control, uint64_t now_ms)
 {
     (void)now_ms;
-    node_status_tell_record(control);
+    propose_own_record(control);
 }
 
 static void on_nodes_changed(struct control *control, const struct nodes_change *change)
 {
     (void)change;
     /* A concurrent change of this node's role may have overwritten its addresses. */
-    node_record_state(control)->has_told_record = false;
+    node_record_state(control)->is_record_current = false;
 }
 
 static const struct peer_handler peer_handlers[] = {
@@ -138,7 +139,7 @@ static struct control_module node_record_module = {
     .order = ORDER_NODE_RECORD,
     .state_size = sizeof(struct node_record_state),
     .tick_1s = on_tick_1s,
-    .after_view = node_status_tell_record,
+    .after_view = propose_own_record,
     .on_nodes_changed = on_nodes_changed,
     .peer_handlers = peer_handlers,
 };

@@ -24,8 +24,8 @@ static bool is_voter(const struct control *control)
     return false;
 }
 
-static void tell_peers(struct control *control, const struct member_list *list,
-                       uint64_t now_ms)
+static void log_differing_peers(struct control *control, const struct member_list *list,
+                                uint64_t now_ms)
 {
     for (size_t i = 0; i < list->count; i++) {
         const struct member_line *line = &list->lines[i];
@@ -110,7 +110,7 @@ static void quarantine_tick(struct control *control, uint64_t now_ms)
                   LOG_STR("effect", "no node is quarantined"),
                   LOG_STR("next", "compare gw_state_digest; restore an earlier snapshot"),
                   LOG_MESSAGE("replica states have diverged and no majority agrees"));
-        tell_peers(control, &list, now_ms);
+        log_differing_peers(control, &list, now_ms);
     }
     if (divergence->is_lagging != was_lagging)
         log_event(divergence->is_lagging ? LOG_WARN : LOG_INFO, "control",

@@ -69,7 +69,7 @@ bool upgrade_leader_knows(const struct control *control, uint64_t format)
 }
 
 /* The members that block the upgrade, by reason. */
-struct standing {
+struct blockers {
     struct member_list members;
     char older[NAMES_SIZE], away[NAMES_SIZE];
 };
@@ -81,7 +81,7 @@ static void add_name(char *names, const char *name)
     snprintf(names + used, NAMES_SIZE - used, "%s%s", used == 0 ? "" : ", ", name);
 }
 
-static void stand(const struct control *control, struct standing *ret_standing)
+static void find_blockers(const struct control *control, struct blockers *ret_standing)
 {
     memset(ret_standing, 0, sizeof *ret_standing);
     members_gather(control, &ret_standing->members);
@@ -97,20 +97,20 @@ static void stand(const struct control *control, struct standing *ret_standing)
 }
 
 /* Describes what blocks the upgrade or what remains to do. Empty if there is nothing. */
-static void describe(const struct control *control, const struct standing *standing,
+static void describe(const struct control *control, const struct blockers *blockers,
                      char *out, size_t size)
 {
     const unsigned long long target = format_spoken;
-    const bool is_older = standing->older[0] != '\0', is_away = standing->away[0] != '\0';
+    const bool is_older = blockers->older[0] != '\0', is_away = blockers->away[0] != '\0';
 
     out[0] = '\0';
     if (control->nodes.format >= format_spoken)
         return;
     if (is_older || is_away)
         snprintf(out, size, "format %llu needs every member: %s%s%s%s%s", target,
-                 is_older ? "of an older version: " : "", standing->older,
+                 is_older ? "of an older version: " : "", blockers->older,
                  is_older && is_away ? "; " : "", is_away ? "not reached: " : "",
-                 standing->away);
+                 blockers->away);
 }
 
 /* ---- status ---- */
@@ -159,12 +159,12 @@ static void emit_changes(struct emit *emit, const struct control *control)
 static void write_status(struct request *request, bool changed)
 {
     const struct control *control = request->control;
-    struct standing standing;
+    struct blockers blockers;
     struct emit emit;
     char why[2 * NAMES_SIZE + 128];
 
-    stand(control, &standing);
-    describe(control, &standing, why, sizeof why);
+    find_blockers(control, &blockers);
+    describe(control, &blockers, why, sizeof why);
     buffer_reset(&request->out);
     emit_init(&emit, &request->out, false);
     emit_object(&emit);
@@ -186,7 +186,7 @@ static void write_status(struct request *request, bool changed)
     emit_key(&emit, "brings");
     emit_changes(&emit, control);
     emit_key(&emit, "members");
-    emit_members(&emit, control, &standing.members);
+    emit_members(&emit, control, &blockers.members);
     emit_object_end(&emit);
 }
 
@@ -218,14 +218,14 @@ static void finalized(struct control_call *call)
     control_call_free(call);
 }
 
-static bool refuse_standing(struct request *request)
+static bool reject_if_blocked(struct request *request)
 {
     const struct control *control = request->control;
-    struct standing standing;
+    struct blockers blockers;
     char why[2 * NAMES_SIZE + 128];
 
-    stand(control, &standing);
-    describe(control, &standing, why, sizeof why);
+    find_blockers(control, &blockers);
+    describe(control, &blockers, why, sizeof why);
     if (why[0] == '\0')
         return false;
     request_fail(request, GW_CONFLICT,
@@ -246,7 +246,7 @@ static void finalize(struct request *request)
         request_linearize(request, reply_now);
         return;
     }
-    if (refuse_standing(request))
+    if (reject_if_blocked(request))
         return;
     buffer_init(&command, 4096);
     if (!format_encode(&command, &header, format_spoken) ||
@@ -259,7 +259,7 @@ static void finalize(struct request *request)
 static void upgrade_finalize(struct request *request)
 {
     /* Check before forwarding: the leader may be too old to understand the request. */
-    if (control_leader(request->control) != 0 && refuse_standing(request))
+    if (control_leader(request->control) != 0 && reject_if_blocked(request))
         return;
     request_at_leader(request, finalize);
 }

@@ -80,7 +80,7 @@ static void split_path(struct request *request)
     }
 }
 
-static void finish_birth(struct request *request)
+static void finish_init(struct request *request)
 {
     struct slice value;
 
@@ -126,7 +126,7 @@ struct request *request_from_call(struct control *control, struct http_call *cal
     if (call->peer.size != 0)
         write_source(&call->peer, source);
     request->source = arena_copy(&request->arena, slice_from_string(source));
-    finish_birth(request);
+    finish_init(request);
     return request;
 }
 
@@ -145,7 +145,7 @@ struct request *request_from_forwarded(struct control *control,
         request_fail(request, GW_MALFORMED, "could not decode the forwarded request");
         return NULL;
     }
-    finish_birth(request);
+    finish_init(request);
     return request;
 }
 
@@ -212,7 +212,7 @@ struct slice request_audit(struct request *request)
 /* Logs a write on the node that received it. apply.c logs changes of the
  * configuration. This function logs all other writes, rejected ones, and reads that
  * the role does not allow. */
-static void tell_write(const struct request *request, unsigned status)
+static void audit_request(const struct request *request, unsigned status)
 {
     if (request->forwarded != NULL ||
         (slice_equal(request->method, SLICE("GET")) && status != 403) ||
@@ -246,7 +246,7 @@ void request_reply_typed(struct request *request, unsigned status, const char *t
                         : control->visible != NULL ? control->visible->catalog.revision
                                                    : 0;
 
-    tell_write(request, status);
+    audit_request(request, status);
     if (request->forwarded != NULL) {
         struct buffer answer;
         buffer_init(&answer, 0);

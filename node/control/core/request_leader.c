@@ -56,7 +56,7 @@ void request_try_again(struct request *request, request_fn next)
 }
 
 /* Relays the leader's response to the client. */
-static void take_answer(struct request *request, struct slice payload)
+static void relay_response(struct request *request, struct slice payload)
 {
     struct request_answer answer;
 
@@ -79,13 +79,13 @@ static void take_answer(struct request *request, struct slice payload)
                         answer.body);
 }
 
-static void forward_came(struct control_call *call)
+static void on_leader_response(struct control_call *call)
 {
     struct request *request = call->owner;
 
     switch (call->member.result) {
     case GW_OK:
-        take_answer(request, buffer_slice(&call->member.reply));
+        relay_response(request, buffer_slice(&call->member.reply));
         break;
     case GW_AGAIN:
         request->next(request); /* this node has become the leader */
@@ -132,7 +132,7 @@ void request_at_leader(struct request *request, request_fn next)
     request_encode(request, &payload);
     control->forwards_total++;
     if (payload.failed || !control_call(control, MEMBER_FORWARD, buffer_slice(&payload), 0,
-                                        left_ms, forward_came, request))
+                                        left_ms, on_leader_response, request))
         request_fail(request, GW_NO_MEMORY, "forward the request to the leader");
     buffer_deinit(&payload);
 }
@@ -148,10 +148,10 @@ static void fail_unreached(struct request *request)
                  SLICE_ARG(name));
 }
 
-static void node_answered(struct control_call *call)
+static void on_node_response(struct control_call *call)
 {
     if (call->member.result == GW_OK)
-        take_answer(call->owner, buffer_slice(&call->member.reply));
+        relay_response(call->owner, buffer_slice(&call->member.reply));
     else
         fail_unreached(call->owner);
     control_call_free(call);
@@ -180,7 +180,7 @@ void request_at_node(struct request *request, request_fn next)
     request_encode(request, &payload);
     if (payload.failed ||
         !control_call(control, MEMBER_FORWARD, buffer_slice(&payload), node->id,
-                      request_left_ms(request), node_answered, request))
+                      request_left_ms(request), on_node_response, request))
         fail_unreached(request);
     buffer_deinit(&payload);
 }
@@ -220,9 +220,9 @@ void request_visible(struct control *control)
     }
 }
 
-static void ask_index(struct request *request, bool here);
+static void request_read_index(struct request *request, bool here);
 
-static void index_came(struct control_call *call)
+static void on_read_index(struct control_call *call)
 {
     struct request *request = call->owner;
     uint64_t index = call->member.index;
@@ -245,18 +245,19 @@ static void index_came(struct control_call *call)
     } else if ((result == GW_NOT_LEADER || result == GW_AGAIN) &&
                request->tries++ < REQUEST_TRIES) {
         /* The view is older than the member's state, so trust the member's result. */
-        ask_index(request, result == GW_AGAIN);
+        request_read_index(request, result == GW_AGAIN);
     } else {
         request_fail_no_quorum(request);
     }
 }
 
-static void ask_index(struct request *request, bool here)
+static void request_read_index(struct request *request, bool here)
 {
     const char type = PEER_RPC_READ_INDEX;
 
     if (!control_call(request->control, here ? MEMBER_BARRIER : MEMBER_FORWARD,
-                      slice_of(&type, 1), 0, request_left_ms(request), index_came, request))
+                      slice_of(&type, 1), 0, request_left_ms(request), on_read_index,
+                      request))
         request_fail(request, GW_NO_MEMORY, "ask the leader");
 }
 
@@ -287,7 +288,7 @@ void request_linearize(struct request *request, request_fn next)
     else if (request->control->is_halted)
         request_fail_no_quorum(request);
     else if (request_passes_quarantine(request))
-        ask_index(request, control_is_leader(request->control));
+        request_read_index(request, control_is_leader(request->control));
 }
 
 static void expire_waits(struct control *control, uint64_t now_ms)

@@ -28,7 +28,7 @@ static struct events_state *events_state(const struct control *control);
 
 /* ---- recording ---- */
 
-static void told(struct control_call *call)
+static void on_event_proposed(struct control_call *call)
 {
     control_call_free(call);
 }
@@ -41,9 +41,9 @@ bool events_tell(struct control *control, const struct event *event)
     if (!control_is_leader(control) || control->nodes.format < FORMAT_EVENTS)
         return false;
     buffer_init(&command, 0);
-    bool is_sent =
-        event_encode(&command, &header, event) &&
-        control_call(control, MEMBER_PROPOSE, buffer_slice(&command), 0, 0, told, NULL);
+    bool is_sent = event_encode(&command, &header, event) &&
+                   control_call(control, MEMBER_PROPOSE, buffer_slice(&command), 0, 0,
+                                on_event_proposed, NULL);
     buffer_deinit(&command);
     return is_sent;
 }

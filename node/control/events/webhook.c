@@ -116,7 +116,7 @@ static const struct resource *object_of(const struct control *control, const cha
 }
 
 /* Records one failure event until a delivery succeeds: that event may be dropped too. */
-static void tell_failure(struct hook *hook, const char *why)
+static void record_failure_event(struct hook *hook, const char *why)
 {
     struct control *control = hook->webhooks->control;
     char object[80], message[EVENT_TEXT_LIMIT];
@@ -178,7 +178,7 @@ static void on_outcome(void *owner, const struct http_outcome *outcome)
                   LOG_STR("name", hook->name), LOG_U64("event", hook->next),
                   LOG_STR("why", why),
                   LOG_MESSAGE("a webhook delivery failed, and the event was dropped"));
-        tell_failure(hook, why);
+        record_failure_event(hook, why);
     }
     hook->next++;
     hook->tries = 0;
@@ -310,7 +310,7 @@ static void forget_unseen(struct webhooks *webhooks)
         }
 }
 
-static void see_none(struct webhooks *webhooks)
+static void clear_seen(struct webhooks *webhooks)
 {
     for
         each_hook(webhooks, hook) hook->is_seen = false;
@@ -337,7 +337,7 @@ static void lead(struct webhooks *webhooks, uint64_t now_ms)
         return;
     const struct resource *first_excess =
         config_limits_first_excess(&visible->catalog, KIND_WEBHOOK, HOOKS_MAX);
-    see_none(webhooks);
+    clear_seen(webhooks);
     catalog_each(&visible->catalog, KIND_WEBHOOK, resource)
     {
         if (config_limits_is_excess(resource, first_excess))
@@ -368,7 +368,7 @@ static void follow(struct webhooks *webhooks)
     if (!leader_status_find(webhooks->control, SLICE("hooks"), &wire) ||
         !wire_read_array(&wire, &count))
         return;
-    see_none(webhooks);
+    clear_seen(webhooks);
     for (; count > 1 && wire_read_string(&wire, &name) && wire_read_u64(&wire, &next);
          count -= 2) {
         struct hook *hook = hook_of(webhooks, name);

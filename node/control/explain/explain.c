@@ -38,7 +38,7 @@ static const struct form explain_form = {
     .refusal = GW_MALFORMED};
 
 /* The parsed body. All slices borrow from the request's arena. */
-struct question {
+struct explain_input {
     struct http_message message;
     struct http_header headers[EXPLAIN_HEADERS];
     struct slice host, path, query;
@@ -79,7 +79,8 @@ static struct slice as_requested(struct arena *arena, struct slice url)
                         SLICE_ARG(rest));
 }
 
-static bool read_url(struct request *request, struct slice url, struct question *question)
+static bool read_url(struct request *request, struct slice url,
+                     struct explain_input *explain_input)
 {
     struct uri uri;
     struct uri_host host = {0};
@@ -92,21 +93,22 @@ static bool read_url(struct request *request, struct slice url, struct question 
                      SLICE_ARG(url));
         return false;
     }
-    question->path = uri.path;
-    question->query = uri.query;
-    question->is_secure = slice_equal_nocase(uri.scheme, SLICE("https"));
-    question->port = host.port != 0 || uri.scheme.size == 0 ? host.port
-                     : question->is_secure                  ? 443
-                                                            : 80;
+    explain_input->path = uri.path;
+    explain_input->query = uri.query;
+    explain_input->is_secure = slice_equal_nocase(uri.scheme, SLICE("https"));
+    explain_input->port = host.port != 0 || uri.scheme.size == 0 ? host.port
+                          : explain_input->is_secure             ? 443
+                                                                 : 80;
     host_out = arena_alloc(&request->arena, host.host.size + 1);
     if (host_out == NULL) {
         request_fail(request, GW_NO_MEMORY, "explain");
         return false;
     }
     if (!is_address(&host))
-        question->name = uri_host_lower(host.host, host_out);
+        explain_input->name = uri_host_lower(host.host, host_out);
     /* A Host header overrides the URL's host. */
-    const struct http_header *field = message_find(&question->message, SLICE("host"), NULL);
+    const struct http_header *field =
+        message_find(&explain_input->message, SLICE("host"), NULL);
     if (field != NULL && !uri_host_split(field->value, &host)) {
         request_fail(request, GW_MALFORMED, "invalid host '%.*s'", SLICE_ARG(field->value));
         return false;
@@ -116,11 +118,11 @@ static bool read_url(struct request *request, struct slice url, struct question 
         request_fail(request, GW_NO_MEMORY, "explain");
         return false;
     }
-    question->host = uri_host_normalise(host.host, host_out);
+    explain_input->host = uri_host_normalise(host.host, host_out);
     return true;
 }
 
-static bool read_question(struct request *request, struct question *question)
+static bool read_input(struct request *request, struct explain_input *explain_input)
 {
     const struct value *body = request_form(request, &explain_form);
     const struct value *headers = value_get(body, "headers");
@@ -137,9 +139,9 @@ static bool read_question(struct request *request, struct question *question)
                      SLICE_ARG(method));
         return false;
     }
-    message_init(&question->message, question->headers, EXPLAIN_HEADERS);
-    question->message.method = (uint8_t)http_method_of(method);
-    question->message.method_name = method;
+    message_init(&explain_input->message, explain_input->headers, EXPLAIN_HEADERS);
+    explain_input->message.method = (uint8_t)http_method_of(method);
+    explain_input->message.method_name = method;
     for (const struct value *item = headers == NULL ? NULL : headers->first; item != NULL;
          item = item->next) {
         if (form_check(&explain_header_form, item, &request->err) != GW_OK) {
@@ -147,7 +149,7 @@ static bool read_question(struct request *request, struct question *question)
             request_fail_error(request, &request->err);
             return false;
         }
-        if (!message_add(&question->message, value_text(item, "name"),
+        if (!message_add(&explain_input->message, value_text(item, "name"),
                          value_text(item, "value"))) {
             request_fail(request, GW_LIMIT, "a request may have at most %d headers",
                          EXPLAIN_HEADERS);
@@ -155,18 +157,18 @@ static bool read_question(struct request *request, struct question *question)
         }
     }
     struct cidr client;
-    question->from = value_text(body, "from");
-    if (question->from.size == 0) {
-        question->from = SLICE("");
-    } else if (!cidr_parse(question->from, &client) ||
-               slice_find_byte(question->from, '/') != SIZE_MAX) {
+    explain_input->from = value_text(body, "from");
+    if (explain_input->from.size == 0) {
+        explain_input->from = SLICE("");
+    } else if (!cidr_parse(explain_input->from, &client) ||
+               slice_find_byte(explain_input->from, '/') != SIZE_MAX) {
         request_fail(request, GW_MALFORMED,
                      "invalid address '%.*s': expected an IP address such as 203.0.113.7",
-                     SLICE_ARG(question->from));
+                     SLICE_ARG(explain_input->from));
         return false;
     }
-    question->listener = value_text(body, "listener");
-    return read_url(request, value_text(body, "url"), question);
+    explain_input->listener = value_text(body, "listener");
+    return read_url(request, value_text(body, "url"), explain_input);
 }
 
 /* The service that a split's `when` chose, else the likeliest by weight. */
@@ -447,28 +449,29 @@ static void emit_result(struct emit *emit, const struct dry_run_result *observat
 /* Ranks a listener: HTTP before TCP, then by scheme, then by port. The port comes last
  * because ports are often mapped in front of a node. */
 static unsigned fit_of(const struct runtime_config_listener *listener,
-                       const struct question *question)
+                       const struct explain_input *explain_input)
 {
     const char *colon = strrchr(listener->bind, ':');
     uint64_t port;
     bool has_port = colon != NULL && slice_parse_u64(slice_from_string(colon + 1), &port) &&
-                    port == question->port;
+                    port == explain_input->port;
 
     return 4u * (listener->mode == LISTENER_HTTP) +
-           2u * ((listener->tls != NULL) == question->is_secure) + has_port;
+           2u * ((listener->tls != NULL) == explain_input->is_secure) + has_port;
 }
 
 static const struct runtime_config_listener *
-pick_listener(const struct runtime_config *runtime, const struct question *question)
+pick_listener(const struct runtime_config *runtime,
+              const struct explain_input *explain_input)
 {
     const struct runtime_config_listener *best = NULL;
 
-    if (question->listener.size != 0)
-        return runtime_config_listener_named(runtime, question->listener);
+    if (explain_input->listener.size != 0)
+        return runtime_config_listener_named(runtime, explain_input->listener);
     for (uint32_t i = 0; i < runtime_config_listener_count(runtime); i++) {
         const struct runtime_config_listener *listener =
             runtime_config_listener_at(runtime, i);
-        if (best == NULL || fit_of(listener, question) > fit_of(best, question))
+        if (best == NULL || fit_of(listener, explain_input) > fit_of(best, explain_input))
             best = listener;
     }
     return best;
@@ -501,7 +504,8 @@ static bool path_passes(struct request *request, enum result result, struct slic
 static void explain_post(struct request *request)
 {
     struct runtime_config *runtime = publish_state(request->control)->current;
-    struct question *question = arena_zalloc(&request->arena, sizeof *question);
+    struct explain_input *explain_input =
+        arena_zalloc(&request->arena, sizeof *explain_input);
     struct explain_route *told = arena_zalloc(&request->arena, sizeof *told);
     struct emit emit;
     uint32_t allowed = 0;
@@ -510,13 +514,13 @@ static void explain_post(struct request *request)
         request_fail(request, GW_NOT_FOUND, "this node serves no configuration yet");
         return;
     }
-    if (question == NULL || told == NULL) {
+    if (explain_input == NULL || told == NULL) {
         request_fail(request, GW_NO_MEMORY, "explain");
         return;
     }
-    if (!read_question(request, question))
+    if (!read_input(request, explain_input))
         return;
-    const struct runtime_config_listener *listener = pick_listener(runtime, question);
+    const struct runtime_config_listener *listener = pick_listener(runtime, explain_input);
     if (listener == NULL) {
         request_fail(request, GW_NOT_FOUND, "this node has no such listener");
         return;
@@ -524,17 +528,18 @@ static void explain_post(struct request *request)
     struct match_state state = {0};
     struct route_query query = {.listener = listener,
                                 .state = &state,
-                                .host = question->host,
-                                .query = question->query,
-                                .message = &question->message};
-    if (!path_passes(request, request_path_parse(&query, question->path, &request->arena),
-                     question->path, NULL))
+                                .host = explain_input->host,
+                                .query = explain_input->query,
+                                .message = &explain_input->message};
+    if (!path_passes(request,
+                     request_path_parse(&query, explain_input->path, &request->arena),
+                     explain_input->path, NULL))
         return;
     const bool is_http = listener->mode == LISTENER_HTTP;
     if (is_http)
         runtime_config_explain(runtime, &query, told);
     else
-        runtime_config_explain_bytes(runtime, listener, question->name, told);
+        runtime_config_explain_bytes(runtime, listener, explain_input->name, told);
     const struct plan *plan = told->plan;
     if (plan == NULL && is_http)
         runtime_config_plan(runtime, &query, &allowed);
@@ -542,14 +547,14 @@ static void explain_post(struct request *request)
         plan != NULL && is_http ? request_path_check(runtime, &query, plan, &request->arena)
                                 : GW_OK;
     if (!match_state_has_failed(&state) &&
-        !path_passes(request, path_result, question->path, plan))
+        !path_passes(request, path_result, explain_input->path, plan))
         return;
 
     struct dry_run_result observation = {.runtime = runtime,
                                          .query = &query,
                                          .plan = plan,
                                          .banned = ban_state(request->control)->current,
-                                         .client_ip = question->from,
+                                         .client_ip = explain_input->from,
                                          .wall_ms = time_wall_ms(),
                                          .arena = &request->arena,
                                          .by = SLICE(""),
@@ -596,7 +601,7 @@ static void explain_post(struct request *request)
     if (service != NULL)
         emit_timeouts(&emit, plan, service, is_http);
     emit_result(&emit, &observation, &prediction,
-                listener_problem(request->control, &observation, question->name));
+                listener_problem(request->control, &observation, explain_input->name));
     emit_object_end(&emit);
     request->revision = runtime_config_revision(runtime);
     request_reply(request, 200, buffer_slice(&request->out));

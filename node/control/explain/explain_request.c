@@ -5,7 +5,8 @@
 
 /* Returns the node that generated an ID such as "eu-1-5d0c2a11-7f", if it is another
  * member. */
-static const struct node_entry *maker_of(const struct control *control, struct slice id)
+static const struct node_entry *origin_node_of(const struct control *control,
+                                               struct slice id)
 {
     for (size_t i = 0; i < control->nodes.count; i++) {
         const struct node_entry *entry = &control->nodes.items[i];
@@ -27,7 +28,7 @@ static void explain_request(struct request *request)
         request_reply(request, 200, buffer_slice(&request->out));
         return;
     }
-    const struct node_entry *maker = maker_of(control, id);
+    const struct node_entry *maker = origin_node_of(control, id);
     if (maker != NULL)
         request_fail(request, GW_NOT_FOUND,
                      "request '%.*s' was handled by node '%s': query that node",

@@ -63,9 +63,9 @@ static bool examine(const struct control *control, X509 *certificate,
            strcmp(ret_identity->cluster_id, control->options.identity.cluster_id) == 0;
 }
 
-static enum result follow(const struct control *control, const char *path,
-                          const struct value *root, struct slice authorities_pem,
-                          bool *ret_changed, struct error *err)
+static enum result update_file(const struct control *control, const char *path,
+                               const struct value *root, struct slice authorities_pem,
+                               bool *ret_changed, struct error *err)
 {
     struct certificate_bundle authorities = {0};
     struct slice text = value_text(root, "certificate");
@@ -124,7 +124,7 @@ void admin_file_follow(const struct control *control, struct slice authorities_p
         yaml_read(&arena, slice_from_string(path), buffer_slice(&text), &diagnostics);
     diagnostics_deinit(&diagnostics);
     if (list != NULL && list->first != NULL)
-        follow(control, path, list->first, authorities_pem, &changed, &err);
+        update_file(control, path, list->first, authorities_pem, &changed, &err);
     if (err.code != GW_OK)
         log_event(LOG_WARN, "authority", "admin.yaml does not follow the authority",
                   LOG_STR("file", path), LOG_STR("why", err.text),

@@ -23,11 +23,11 @@
 struct cert_renew {
     struct control *control;
     bool is_busy;
-    uint64_t looked_index; /* the index at which the records were read */
+    uint64_t read_index; /* the index at which the records were read */
     bool is_retired, is_told;
     bool is_signed; /* by the current CA; only a step of this module changes either */
     bool has_names; /* it has gwd.yaml's names, or the leader is too old to add them */
-    uint64_t told_revision; /* modRevision of our record; 0: none */
+    uint64_t reported_revision; /* modRevision of our record; 0: none */
     uint64_t again_ms;
     unsigned failures;
     enum renewal why;
@@ -78,7 +78,7 @@ static void pack_holding(const struct cert_renew *cert_renew, struct buffer *out
     key_inventory_record_pack(out, &holding);
 }
 
-static void look_at_own(struct cert_renew *cert_renew, struct txn *txn)
+static void read_own_record(struct cert_renew *cert_renew, struct txn *txn)
 {
     struct record record;
     struct buffer packed;
@@ -87,18 +87,18 @@ static void look_at_own(struct cert_renew *cert_renew, struct txn *txn)
     buffer_init(&packed, 2 * PEM_MAX);
     pack_holding(cert_renew, &packed);
     cert_renew->is_told = false;
-    cert_renew->told_revision = 0;
+    cert_renew->reported_revision = 0;
     if (record_get(
             txn,
             key_inventory_record_key(cert_renew->control->options.identity.node_id, key),
             &record) == GW_OK) {
-        cert_renew->told_revision = record.mod_revision;
+        cert_renew->reported_revision = record.mod_revision;
         cert_renew->is_told = slice_equal(record.value, buffer_slice(&packed));
     }
     buffer_deinit(&packed);
 }
 
-static void look_at_retired(struct cert_renew *cert_renew, struct txn *txn)
+static void read_retired(struct cert_renew *cert_renew, struct txn *txn)
 {
     struct record record;
     struct retired_record retired;
@@ -110,7 +110,7 @@ static void look_at_retired(struct cert_renew *cert_renew, struct txn *txn)
                              retired_record_has(&retired, slice_from_string(serial));
 }
 
-static bool bears_names(const struct control *control)
+static bool has_admin_names(const struct control *control)
 {
     for (size_t i = 0; i < control->options.admin_name_count; i++)
         if (!certificate_has_name(credentials_certificate(control->credentials),
@@ -119,20 +119,20 @@ static bool bears_names(const struct control *control)
     return true;
 }
 
-static bool look(struct cert_renew *cert_renew)
+static bool read_records(struct cert_renew *cert_renew)
 {
     const struct credentials *credentials = cert_renew->control->credentials;
     struct txn *txn;
 
     if (env_begin_read(cert_renew->control->env, &txn) != GW_OK)
         return false;
-    if (cert_renew->looked_index == 0)
+    if (cert_renew->read_index == 0)
         cert_renew->is_signed =
             certificate_is_signed_by(credentials_certificate(credentials),
                                      credentials_authorities(credentials)->items[0]);
-    look_at_own(cert_renew, txn);
-    look_at_retired(cert_renew, txn);
-    cert_renew->has_names = cert_renew->has_names || bears_names(cert_renew->control);
+    read_own_record(cert_renew, txn);
+    read_retired(cert_renew, txn);
+    cert_renew->has_names = cert_renew->has_names || has_admin_names(cert_renew->control);
     buffer_reset(&cert_renew->authorities);
     enum result result = cluster_ca_bundle(txn, &cert_renew->authorities);
     cert_renew->wish = keyring_request(cert_renew->control, txn);
@@ -156,7 +156,7 @@ static enum renewal due(const struct cert_renew *cert_renew, uint64_t wall_ms)
 static void step_done(struct cert_renew *cert_renew, uint64_t pause_ms)
 {
     cert_renew->is_busy = false;
-    cert_renew->looked_index = 0; /* read the records again */
+    cert_renew->read_index = 0; /* read the records again */
     cert_renew->failures = 0;
     cert_renew->again_ms = control_now_ms(cert_renew->control) + pause_ms;
 }
@@ -166,7 +166,7 @@ static void step_failed(struct cert_renew *cert_renew, const char *what, const c
     uint64_t pause_ms = renewal_pause_ms(++cert_renew->failures);
 
     cert_renew->is_busy = false;
-    cert_renew->looked_index = 0;
+    cert_renew->read_index = 0;
     cert_renew->counts.failed += cert_renew->why != RENEWAL_NONE;
     cert_renew->again_ms = control_now_ms(cert_renew->control) + pause_ms;
     /* The first failure may be due to an election or a node that is starting. */
@@ -189,7 +189,7 @@ static enum result read_result(struct slice reply)
     return unpack_done(&in) ? (enum result)result : GW_MALFORMED;
 }
 
-static void told(struct control_call *call)
+static void on_reported(struct control_call *call)
 {
     struct cert_renew *cert_renew = call->control->cert_renew;
     enum result result = call->member.result;
@@ -204,7 +204,7 @@ static void told(struct control_call *call)
     control_call_free(call);
 }
 
-static void tell(struct cert_renew *cert_renew)
+static void report_inventory(struct cert_renew *cert_renew)
 {
     struct control *control = cert_renew->control;
     struct buffer holding, payload;
@@ -215,16 +215,16 @@ static void tell(struct cert_renew *cert_renew)
     pack_holding(cert_renew, &holding);
     if (control_is_leader(control)) {
         is_sent = cert_renew_encode(control, control->options.identity.node_id,
-                                    buffer_slice(&holding), cert_renew->told_revision,
+                                    buffer_slice(&holding), cert_renew->reported_revision,
                                     &payload) &&
-                  control_call(control, MEMBER_PROPOSE, buffer_slice(&payload), 0, 0, told,
-                               cert_renew);
+                  control_call(control, MEMBER_PROPOSE, buffer_slice(&payload), 0, 0,
+                               on_reported, cert_renew);
     } else {
         buffer_append_byte(&payload, PEER_RPC_KEY_INVENTORY);
         buffer_append_slice(&payload, buffer_slice(&holding));
         is_sent =
             !payload.failed && control_call(control, MEMBER_FORWARD, buffer_slice(&payload),
-                                            0, NO_ANSWER_MS, told, cert_renew);
+                                            0, NO_ANSWER_MS, on_reported, cert_renew);
     }
     cert_renew->is_busy = is_sent;
     buffer_deinit(&holding);
@@ -252,7 +252,7 @@ static void renewed(struct control *control, const struct error *err)
               LOG_U64("days", (until_ms - from_ms) / 86400000),
               LOG_MESSAGE("renewed this node's certificate"));
     cert_renew->has_names = true;
-    if (!bears_names(control))
+    if (!has_admin_names(control))
         log_event(LOG_WARN, "upkeep", "the new certificate lacks admin.names",
                   LOG_STR("next", "upgrade the leader, then gwctl cluster certs rotate"),
                   LOG_MESSAGE("the renewed certificate lacks some of admin.names"));
@@ -276,7 +276,7 @@ static void install(struct cert_renew *cert_renew, struct slice certificate_pem)
 }
 
 /* The response is [result, error text, certificate]. */
-static void signed_for(struct control_call *call)
+static void on_signed(struct control_call *call)
 {
     struct cert_renew *cert_renew = call->control->cert_renew;
     struct unpack in = unpack_init(buffer_slice(&call->member.reply));
@@ -350,7 +350,7 @@ static void renew(struct cert_renew *cert_renew)
         step_failed(cert_renew, "certificate not renewed", err.text);
     } else if (!control_is_leader(control)) {
         if (!control_call(control, MEMBER_FORWARD, buffer_slice(&request), 0, NO_ANSWER_MS,
-                          signed_for, cert_renew))
+                          on_signed, cert_renew))
             step_failed(cert_renew, "certificate not renewed", "out of memory");
     } else if (sign_own(cert_renew, slice_from(buffer_slice(&request), 1), &certificate,
                         &err) != GW_OK) {
@@ -364,7 +364,7 @@ static void renew(struct cert_renew *cert_renew)
 
 /* ---- trusted CAs ---- */
 
-static void believed(struct control *control, const struct error *err)
+static void on_authorities_installed(struct control *control, const struct error *err)
 {
     if (err->code != GW_OK) {
         step_failed(control->cert_renew, "authorities not taken", err->text);
@@ -376,15 +376,16 @@ static void believed(struct control *control, const struct error *err)
     step_done(control->cert_renew, 0);
 }
 
-static void believe(struct cert_renew *cert_renew)
+static void install_authorities(struct cert_renew *cert_renew)
 {
     cert_renew->is_busy = true;
     credentials_install_authorities(cert_renew->control->credentials,
-                                    buffer_slice(&cert_renew->authorities), believed);
+                                    buffer_slice(&cert_renew->authorities),
+                                    on_authorities_installed);
 }
 
 /* Runs on the thread pool. */
-static void run_follow(struct job *job)
+static void run_admin_file_update(struct job *job)
 {
     struct cert_renew *cert_renew = job->owner;
 
@@ -398,18 +399,18 @@ static void followed(struct job *job)
 
 /* Runs before the node reports its state, so that admin.yaml is updated before the old
  * CA is removed. */
-static void follow(struct cert_renew *cert_renew)
+static void update_admin_file(struct cert_renew *cert_renew)
 {
     buffer_reset(&cert_renew->followed);
     buffer_append_slice(&cert_renew->followed, buffer_slice(&cert_renew->authorities));
     cert_renew->is_busy = true;
-    job_start(&cert_renew->job, cert_renew->control->loop, run_follow, followed,
+    job_start(&cert_renew->job, cert_renew->control->loop, run_admin_file_update, followed,
               cert_renew);
 }
 
 /* ---- the cluster key ---- */
 
-static void keyed(struct control *control, const struct error *err)
+static void on_key_step_done(struct control *control, const struct error *err)
 {
     if (err->code != GW_OK) {
         step_failed(control->cert_renew, "the cluster key is not changed", err->text);
@@ -420,7 +421,7 @@ static void keyed(struct control *control, const struct error *err)
 }
 
 /* The data directory predates a key rotation. Serving and voting need no key. */
-static void say_lost(struct cert_renew *cert_renew)
+static void log_missing_key(struct cert_renew *cert_renew)
 {
     if (!cert_renew->is_lost)
         log_event(LOG_ERROR, "upkeep", "the cluster key in force is not on this node",
@@ -442,30 +443,29 @@ static void cert_renew_tick(struct cert_renew *cert_renew, uint64_t now_ms)
         control_self(control) == NULL || now_ms < cert_renew->again_ms ||
         !clocks_are_measured(control))
         return;
-    if (cert_renew->looked_index != control->visible_index ||
-        cert_renew->looked_index == 0) {
+    if (cert_renew->read_index != control->visible_index || cert_renew->read_index == 0) {
         if (control_is_leader(control) &&
             (cert_renew_tidy(control) || cluster_ca_step(control) || keyring_step(control)))
             return;
-        if (!look(cert_renew))
+        if (!read_records(cert_renew))
             return;
-        cert_renew->looked_index = control->visible_index;
+        cert_renew->read_index = control->visible_index;
     }
     cert_renew->why = due(cert_renew, clocks_cluster_ms(control));
     struct slice authorities = buffer_slice(&cert_renew->authorities);
     if (cert_renew->wish == KEYRING_LOST)
-        say_lost(cert_renew);
+        log_missing_key(cert_renew);
     if (cert_renew->wish != KEYRING_FINE && cert_renew->wish != KEYRING_LOST) {
         cert_renew->is_busy = true;
-        keyring_do(control, cert_renew->wish, keyed);
+        keyring_do(control, cert_renew->wish, on_key_step_done);
     } else if (!slice_equal(credentials_authorities_pem(control->credentials), authorities))
-        believe(cert_renew);
+        install_authorities(cert_renew);
     else if (cert_renew->why != RENEWAL_NONE)
         renew(cert_renew);
     else if (!slice_equal(buffer_slice(&cert_renew->followed), authorities))
-        follow(cert_renew);
+        update_admin_file(cert_renew);
     else if (!cert_renew->is_told && control->nodes.format >= 2)
-        tell(cert_renew);
+        report_inventory(cert_renew);
 }
 
 static enum result on_start(struct control *control, struct error *err)

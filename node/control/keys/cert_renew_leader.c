@@ -25,8 +25,8 @@ bool cert_renew_encode(struct control *control, uint64_t id, struct slice holdin
            system_encode(command, &header, &item, 1);
 }
 
-static void answer_told(struct control *control, struct member_forwarded *forwarded,
-                        enum result result)
+static void respond_to_report(struct control *control, struct member_forwarded *forwarded,
+                              enum result result)
 {
     struct buffer out;
 
@@ -40,12 +40,13 @@ static void answer_told(struct control *control, struct member_forwarded *forwar
 
 static void recorded(struct control_call *call)
 {
-    answer_told(call->control, call->owner, call->member.result);
+    respond_to_report(call->control, call->owner, call->member.result);
     control_call_free(call);
 }
 
 /* Handles a node's report of its key inventory. */
-static void cert_renew_told(struct control *control, struct member_forwarded *forwarded)
+static void handle_inventory_report(struct control *control,
+                                    struct member_forwarded *forwarded)
 {
     struct slice bytes = slice_from(buffer_slice(&forwarded->payload), 1);
     struct key_inventory_record holding;
@@ -55,11 +56,11 @@ static void cert_renew_told(struct control *control, struct member_forwarded *fo
     char key[NODE_KEY_SIZE];
 
     if (!key_inventory_record_unpack(bytes, &holding) || holding.id != forwarded->from) {
-        answer_told(control, forwarded, GW_MALFORMED);
+        respond_to_report(control, forwarded, GW_MALFORMED);
         return;
     }
     if (env_begin_read(control->env, &txn) != GW_OK) {
-        answer_told(control, forwarded, GW_AGAIN);
+        respond_to_report(control, forwarded, GW_AGAIN);
         return;
     }
     record_get(txn, key_inventory_record_key(holding.id, key), &record);
@@ -68,7 +69,7 @@ static void cert_renew_told(struct control *control, struct member_forwarded *fo
     if (!cert_renew_encode(control, holding.id, bytes, record.mod_revision, &command) ||
         !control_call(control, MEMBER_PROPOSE, buffer_slice(&command), 0, 0, recorded,
                       forwarded))
-        answer_told(control, forwarded, GW_AGAIN);
+        respond_to_report(control, forwarded, GW_AGAIN);
     buffer_deinit(&command);
 }
 
@@ -128,7 +129,7 @@ static bool find_gone(void *owner, struct slice key, const struct record *record
 }
 
 /* The result is ignored: the next check finds a record that remains. */
-static void tidied(struct control_call *call)
+static void on_inventory_deleted(struct control_call *call)
 {
     control_call_free(call);
 }
@@ -152,16 +153,16 @@ bool cert_renew_tidy(struct control *control)
                                      .expected_mod_revision = search.revision,
                                      .is_delete = true};
     buffer_init(&command, 4096);
-    is_sent =
-        system_encode(&command, &header, &item, 1) &&
-        control_call(control, MEMBER_PROPOSE, buffer_slice(&command), 0, 0, tidied, NULL);
+    is_sent = system_encode(&command, &header, &item, 1) &&
+              control_call(control, MEMBER_PROPOSE, buffer_slice(&command), 0, 0,
+                           on_inventory_deleted, NULL);
     buffer_deinit(&command);
     return is_sent;
 }
 
 static const struct peer_handler peer_handlers[] = {
     {PEER_RPC_SIGN_CERTIFICATE, cert_renew_sign},
-    {PEER_RPC_KEY_INVENTORY, cert_renew_told},
+    {PEER_RPC_KEY_INVENTORY, handle_inventory_report},
     {0},
 };
 

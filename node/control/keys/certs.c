@@ -30,7 +30,7 @@ static const struct form certs_rotate_form = {
     .may_be_missing = true};
 
 /* The state that certificates are checked against. Slices borrow from the transaction. */
-struct judging {
+struct cert_state {
     struct txn *txn;
     struct retired_record retired;
     X509 *ca;    /* the signing CA; owned */
@@ -40,77 +40,78 @@ struct judging {
     uint64_t now_ms;
 };
 
-static void judging_deinit(struct judging *judging)
+static void cert_state_deinit(struct cert_state *cert_state)
 {
-    certificate_free(judging->ca);
-    certificate_free(judging->other);
-    txn_abort(judging->txn);
+    certificate_free(cert_state->ca);
+    certificate_free(cert_state->other);
+    txn_abort(cert_state->txn);
 }
 
-static void read_authorities(struct judging *judging, struct error *err)
+static void read_authorities(struct cert_state *cert_state, struct error *err)
 {
     struct certificate_bundle bundle = {0};
     struct record record;
     struct buffer pem;
 
     buffer_init(&pem, 256u << 10);
-    if (cluster_ca_bundle(judging->txn, &pem) != GW_OK ||
+    if (cluster_ca_bundle(cert_state->txn, &pem) != GW_OK ||
         certificate_bundle_from_pem(buffer_slice(&pem), &bundle, err) != GW_OK) {
         error_set(err, GW_DAMAGED, "the record of the CA cannot be read");
     } else {
-        SHA256((const unsigned char *)pem.data, pem.size, judging->trust);
-        judging->ca = certificate_ref(bundle.items[0]);
-        judging->other = certificate_ref(bundle.items[1]);
-        judging->is_next = record_get(judging->txn, CA_NEXT_KEY, &record) == GW_OK;
+        SHA256((const unsigned char *)pem.data, pem.size, cert_state->trust);
+        cert_state->ca = certificate_ref(bundle.items[0]);
+        cert_state->other = certificate_ref(bundle.items[1]);
+        cert_state->is_next = record_get(cert_state->txn, CA_NEXT_KEY, &record) == GW_OK;
     }
     certificate_bundle_deinit(&bundle);
     buffer_deinit(&pem);
 }
 
-static enum result judging_init(struct judging *judging, const struct control *control,
-                                struct error *err)
+static enum result cert_state_init(struct cert_state *cert_state,
+                                   const struct control *control, struct error *err)
 {
     struct record record;
 
-    memset(judging, 0, sizeof *judging);
-    judging->now_ms = clocks_cluster_ms(control);
-    enum result result = env_begin_read(control->env, &judging->txn);
+    memset(cert_state, 0, sizeof *cert_state);
+    cert_state->now_ms = clocks_cluster_ms(control);
+    enum result result = env_begin_read(control->env, &cert_state->txn);
     if (result != GW_OK)
         return error_set(err, result, "read the certificates: %s", result_text(result));
-    read_authorities(judging, err);
-    if (record_get(judging->txn, RETIRED_KEY, &record) == GW_OK)
-        retired_record_unpack(record.value, &judging->retired);
+    read_authorities(cert_state, err);
+    if (record_get(cert_state->txn, RETIRED_KEY, &record) == GW_OK)
+        retired_record_unpack(record.value, &cert_state->retired);
     if (err->code != GW_OK)
-        judging_deinit(judging);
+        cert_state_deinit(cert_state);
     return err->code;
 }
 
-/* *ret_believes is true if the node trusts the expected CAs. */
-static bool read_held(const struct judging *judging, uint64_t id, X509 **ret_certificate,
-                      bool *ret_believes)
+/* *ret_is_trust_current is true if the node trusts the expected CAs. */
+static bool read_held(const struct cert_state *cert_state, uint64_t id,
+                      X509 **ret_certificate, bool *ret_is_trust_current)
 {
     struct key_inventory_record holding;
     struct record record;
     struct error ignored;
     char key[NODE_KEY_SIZE];
 
-    if (record_get(judging->txn, key_inventory_record_key(id, key), &record) != GW_OK ||
+    if (record_get(cert_state->txn, key_inventory_record_key(id, key), &record) != GW_OK ||
         !key_inventory_record_unpack(record.value, &holding))
         return false;
-    *ret_believes = memcmp(holding.trust.data, judging->trust, sizeof judging->trust) == 0;
+    *ret_is_trust_current =
+        memcmp(holding.trust.data, cert_state->trust, sizeof cert_state->trust) == 0;
     return certificate_from_pem(holding.certificate, ret_certificate, &ignored) == GW_OK;
 }
 
-static enum renewal judge(const struct judging *judging, X509 *certificate)
+static enum renewal judge(const struct cert_state *cert_state, X509 *certificate)
 {
     char serial[CERTIFICATE_SERIAL_SIZE];
-    struct renewal_facts facts = {.is_signed =
-                                      certificate_is_signed_by(certificate, judging->ca)};
+    struct renewal_facts facts = {
+        .is_signed = certificate_is_signed_by(certificate, cert_state->ca)};
 
     certificate_serial(certificate, serial);
     certificate_validity(certificate, &facts.from_ms, &facts.until_ms);
-    facts.is_retired = retired_record_has(&judging->retired, slice_from_string(serial));
-    return renewal_due(&facts, judging->now_ms);
+    facts.is_retired = retired_record_has(&cert_state->retired, slice_from_string(serial));
+    return renewal_due(&facts, cert_state->now_ms);
 }
 
 /* ---- the list ---- */
@@ -144,7 +145,7 @@ static void emit_instant(struct emit *emit, const char *key, uint64_t wall_ms)
 }
 
 /* The keys that all items share; without a certificate, nulls. */
-static void emit_certificate(struct emit *emit, const struct judging *judging,
+static void emit_certificate(struct emit *emit, const struct cert_state *cert_state,
                              X509 *certificate, X509 *issuer)
 {
     static const char *const keys[] = {"subject",  "names",    "serial", "notBefore",
@@ -181,14 +182,14 @@ static void emit_certificate(struct emit *emit, const struct judging *judging,
     emit_instant(emit, "notBefore", from_ms);
     emit_instant(emit, "notAfter", until_ms);
     emit_key(emit, "daysLeft");
-    emit_i64(emit, ((int64_t)until_ms - (int64_t)judging->now_ms) / DAY_MS);
+    emit_i64(emit, ((int64_t)until_ms - (int64_t)cert_state->now_ms) / DAY_MS);
     emit_key(emit, "issuer");
     emit_hash(emit, issuer);
     emit_key(emit, "fingerprint");
     emit_hash(emit, certificate);
 }
 
-static void emit_ca(struct emit *emit, const struct judging *judging, X509 *ca,
+static void emit_ca(struct emit *emit, const struct cert_state *cert_state, X509 *ca,
                     const char *status)
 {
     emit_object(emit);
@@ -202,11 +203,11 @@ static void emit_ca(struct emit *emit, const struct judging *judging, X509 *ca,
     emit_null(emit);
     emit_key(emit, "status");
     emit_cstring(emit, status);
-    emit_certificate(emit, judging, ca, certificate_is_signed_by(ca, ca) ? ca : NULL);
+    emit_certificate(emit, cert_state, ca, certificate_is_signed_by(ca, ca) ? ca : NULL);
     emit_object_end(emit);
 }
 
-static const char *status_of(const struct judging *judging, X509 *certificate,
+static const char *status_of(const struct cert_state *cert_state, X509 *certificate,
                              bool believes)
 {
     uint64_t from_ms, until_ms;
@@ -214,23 +215,23 @@ static const char *status_of(const struct judging *judging, X509 *certificate,
     if (certificate == NULL)
         return "unknown";
     certificate_validity(certificate, &from_ms, &until_ms);
-    if (judging->now_ms > until_ms)
+    if (cert_state->now_ms > until_ms)
         return "expired";
-    return believes && judge(judging, certificate) == RENEWAL_NONE ? "current" : "due";
+    return believes && judge(cert_state, certificate) == RENEWAL_NONE ? "current" : "due";
 }
 
-static void emit_node(struct emit *emit, const struct judging *judging,
+static void emit_node(struct emit *emit, const struct cert_state *cert_state,
                       const struct member_line *line)
 {
     X509 *certificate = NULL, *issuer = NULL;
     bool believes = false;
 
-    read_held(judging, line->id, &certificate, &believes);
-    if (certificate != NULL && certificate_is_signed_by(certificate, judging->ca))
-        issuer = judging->ca;
-    else if (certificate != NULL && judging->other != NULL &&
-             certificate_is_signed_by(certificate, judging->other))
-        issuer = judging->other;
+    read_held(cert_state, line->id, &certificate, &believes);
+    if (certificate != NULL && certificate_is_signed_by(certificate, cert_state->ca))
+        issuer = cert_state->ca;
+    else if (certificate != NULL && cert_state->other != NULL &&
+             certificate_is_signed_by(certificate, cert_state->other))
+        issuer = cert_state->other;
     emit_object(emit);
     emit_key(emit, "kind");
     emit_cstring(emit, "node");
@@ -241,8 +242,8 @@ static void emit_node(struct emit *emit, const struct judging *judging,
     emit_key(emit, "state");
     emit_cstring(emit, line->state);
     emit_key(emit, "status");
-    emit_cstring(emit, status_of(judging, certificate, believes));
-    emit_certificate(emit, judging, certificate, issuer);
+    emit_cstring(emit, status_of(cert_state, certificate, believes));
+    emit_certificate(emit, cert_state, certificate, issuer);
     emit_object_end(emit);
     certificate_free(certificate);
 }
@@ -251,10 +252,10 @@ static void list(struct request *request)
 {
     const struct control *control = request->control;
     struct member_list members;
-    struct judging judging;
+    struct cert_state cert_state;
     struct emit emit;
 
-    if (judging_init(&judging, control, &request->err) != GW_OK) {
+    if (cert_state_init(&cert_state, control, &request->err) != GW_OK) {
         request_fail_error(request, &request->err);
         return;
     }
@@ -262,16 +263,17 @@ static void list(struct request *request)
     request_begin(request, &emit, control->visible->catalog.revision);
     emit_key(&emit, "items");
     emit_array(&emit);
-    emit_ca(&emit, &judging, judging.ca, "signing");
-    if (judging.other != NULL)
-        emit_ca(&emit, &judging, judging.other, judging.is_next ? "coming" : "leaving");
+    emit_ca(&emit, &cert_state, cert_state.ca, "signing");
+    if (cert_state.other != NULL)
+        emit_ca(&emit, &cert_state, cert_state.other,
+                cert_state.is_next ? "coming" : "leaving");
     for (size_t i = 0; i < members.count; i++) {
         if (members.lines[i].node != NULL)
-            emit_node(&emit, &judging, &members.lines[i]);
+            emit_node(&emit, &cert_state, &members.lines[i]);
     }
     emit_array_end(&emit);
     emit_object_end(&emit);
-    judging_deinit(&judging);
+    cert_state_deinit(&cert_state);
     request_reply(request, 200, buffer_slice(&request->out));
 }
 
@@ -289,11 +291,11 @@ struct gathered {
     bool is_early;     /* a node that is up has not reported its certificate */
 };
 
-static void gather(struct request *request, const struct judging *judging,
+static void gather(struct request *request, const struct cert_state *cert_state,
                    struct gathered *ret_gathered)
 {
     struct member_list members;
-    struct gathered gathered = {.retired = {.at_ms = judging->now_ms}};
+    struct gathered gathered = {.retired = {.at_ms = cert_state->now_ms}};
 
     members_gather(request->control, &members);
     for (size_t i = 0; i < members.count; i++) {
@@ -301,13 +303,14 @@ static void gather(struct request *request, const struct judging *judging,
         X509 *certificate = NULL;
         char serial[CERTIFICATE_SERIAL_SIZE];
         bool believes;
-        if (line->node == NULL || !read_held(judging, line->id, &certificate, &believes)) {
+        if (line->node == NULL ||
+            !read_held(cert_state, line->id, &certificate, &believes)) {
             gathered.is_early |= line->is_reachable;
             continue;
         }
         certificate_serial(certificate, serial);
         gathered.is_under_way |=
-            line->is_reachable && judge(judging, certificate) != RENEWAL_NONE;
+            line->is_reachable && judge(cert_state, certificate) != RENEWAL_NONE;
         gathered.retired.serials[gathered.retired.count++] =
             arena_copy(&request->arena, slice_from_string(serial));
         certificate_free(certificate);
@@ -321,23 +324,23 @@ static void rotate(struct request *request)
     const struct command_header header = {.wall_ms = time_wall_ms(),
                                           .actor = request_audit(request)};
     struct system_item item = {.key = RETIRED_KEY};
-    struct judging judging;
+    struct cert_state cert_state;
     struct gathered gathered;
     struct record record;
     struct buffer value, command;
 
-    if (judging_init(&judging, control, &request->err) != GW_OK) {
+    if (cert_state_init(&cert_state, control, &request->err) != GW_OK) {
         request_fail_error(request, &request->err);
         return;
     }
     if (!upgrade_allows(request, 2, "certificate rotation")) {
-        judging_deinit(&judging);
+        cert_state_deinit(&cert_state);
         return;
     }
-    gather(request, &judging, &gathered);
-    if (record_get(judging.txn, RETIRED_KEY, &record) == GW_OK)
+    gather(request, &cert_state, &gathered);
+    if (record_get(cert_state.txn, RETIRED_KEY, &record) == GW_OK)
         item.expected_mod_revision = record.mod_revision;
-    judging_deinit(&judging);
+    cert_state_deinit(&cert_state);
     if (gathered.is_early) {
         request_try_again(request, rotate);
         return;
@@ -373,8 +376,8 @@ static bool is_founder(const struct request *request, struct slice name)
 /* Writes what the client needs to remain an admin: the next CA, and a client
  * certificate signed by it. A client of the UNIX socket or with a token gets no
  * certificate. */
-static enum result write_welcome(struct request *request, bool changed, struct slice ca_pem,
-                                 EVP_PKEY *ca_key)
+static enum result write_rotation_response(struct request *request, bool changed,
+                                           struct slice ca_pem, EVP_PKEY *ca_key)
 {
     const struct slice prefix = SLICE("admin:");
     struct buffer certificate;
@@ -436,28 +439,28 @@ static void propose_next(struct request *request, struct slice record)
 static void rotate_authority(struct request *request)
 {
     struct control *control = request->control;
-    struct judging judging;
+    struct cert_state cert_state;
     struct buffer record, ca_pem;
     EVP_PKEY *ca_key = NULL;
 
     buffer_reset(&request->out);
     if (!upgrade_allows(request, 2, "CA rotation"))
         return;
-    if (judging_init(&judging, control, &request->err) != GW_OK) {
+    if (cert_state_init(&cert_state, control, &request->err) != GW_OK) {
         request_fail_error(request, &request->err);
         return;
     }
-    const bool is_under_way = judging.other != NULL, is_next = judging.is_next;
+    const bool is_under_way = cert_state.other != NULL, is_next = cert_state.is_next;
     struct record turning;
-    if (!is_under_way && (record_get(judging.txn, KEYS_NEXT_KEY, &turning) == GW_OK ||
-                          record_get(judging.txn, KEYS_OLD_KEY, &turning) == GW_OK)) {
-        judging_deinit(&judging);
+    if (!is_under_way && (record_get(cert_state.txn, KEYS_NEXT_KEY, &turning) == GW_OK ||
+                          record_get(cert_state.txn, KEYS_OLD_KEY, &turning) == GW_OK)) {
+        cert_state_deinit(&cert_state);
         request_fail(
             request, GW_CONFLICT,
             "the cluster key is being rotated; next: repeat the command when that is done");
         return;
     }
-    judging_deinit(&judging);
+    cert_state_deinit(&cert_state);
     buffer_init(&record, 128u << 10);
     buffer_init(&ca_pem, 64u << 10);
     if (is_under_way)
@@ -466,7 +469,7 @@ static void rotate_authority(struct request *request)
     else
         cluster_ca_make(control, &record, &ca_pem, &ca_key, &request->err);
     if (request->err.code == GW_OK)
-        write_welcome(request, !is_under_way, buffer_slice(&ca_pem), ca_key);
+        write_rotation_response(request, !is_under_way, buffer_slice(&ca_pem), ca_key);
     if (request->err.code != GW_OK)
         request_fail_error(request, &request->err);
     else if (is_under_way)

@@ -10,33 +10,33 @@
 
 #include <openssl/sha.h>
 
-struct stepping {
+struct rotation {
     struct record ca, next, old; /* mod_revision 0: absent; borrow from the transaction */
     struct buffer bundle;
     uint8_t trust[KEY_INVENTORY_TRUST_SIZE];
     X509 *signs; /* the signing CA; owned */
 };
 
-static bool look(struct txn *txn, struct stepping *stepping)
+static bool read_rotation(struct txn *txn, struct rotation *rotation)
 {
     struct ca_record ca;
     struct error ignored;
 
-    record_get(txn, CA_NEXT_KEY, &stepping->next);
-    record_get(txn, CA_OLD_KEY, &stepping->old);
-    if (stepping->next.mod_revision == 0 && stepping->old.mod_revision == 0)
+    record_get(txn, CA_NEXT_KEY, &rotation->next);
+    record_get(txn, CA_OLD_KEY, &rotation->old);
+    if (rotation->next.mod_revision == 0 && rotation->old.mod_revision == 0)
         return false;
-    if (record_get(txn, CA_KEY, &stepping->ca) != GW_OK ||
-        !ca_record_unpack(stepping->ca.value, &ca) ||
-        certificate_from_pem(ca.certificate, &stepping->signs, &ignored) != GW_OK ||
-        cluster_ca_bundle(txn, &stepping->bundle) != GW_OK)
+    if (record_get(txn, CA_KEY, &rotation->ca) != GW_OK ||
+        !ca_record_unpack(rotation->ca.value, &ca) ||
+        certificate_from_pem(ca.certificate, &rotation->signs, &ignored) != GW_OK ||
+        cluster_ca_bundle(txn, &rotation->bundle) != GW_OK)
         return false;
-    SHA256((const unsigned char *)stepping->bundle.data, stepping->bundle.size,
-           stepping->trust);
+    SHA256((const unsigned char *)rotation->bundle.data, rotation->bundle.size,
+           rotation->trust);
     return true;
 }
 
-static bool is_so_far(struct txn *txn, const struct stepping *stepping, uint64_t id)
+static bool is_ready_for_step(struct txn *txn, const struct rotation *rotation, uint64_t id)
 {
     struct key_inventory_record holding;
     struct record record;
@@ -46,48 +46,48 @@ static bool is_so_far(struct txn *txn, const struct stepping *stepping, uint64_t
 
     if (record_get(txn, key_inventory_record_key(id, key), &record) != GW_OK ||
         !key_inventory_record_unpack(record.value, &holding) ||
-        memcmp(holding.trust.data, stepping->trust, sizeof stepping->trust) != 0)
+        memcmp(holding.trust.data, rotation->trust, sizeof rotation->trust) != 0)
         return false;
-    if (stepping->next.mod_revision != 0)
+    if (rotation->next.mod_revision != 0)
         return true;
     bool is_renewed =
         certificate_from_pem(holding.certificate, &certificate, &ignored) == GW_OK &&
-        certificate_is_signed_by(certificate, stepping->signs);
+        certificate_is_signed_by(certificate, rotation->signs);
     certificate_free(certificate);
     return is_renewed;
 }
 
 /* This entry deletes the old CA's key. */
-static size_t turn(const struct stepping *stepping, struct buffer *old,
-                   struct system_item *items)
+static size_t build_switch_items(const struct rotation *rotation, struct buffer *old,
+                                 struct system_item *items)
 {
     struct ca_record ca;
     size_t count = 0;
 
-    if (stepping->next.mod_revision == 0) {
+    if (rotation->next.mod_revision == 0) {
         items[count++] =
             (struct system_item){.key = CA_OLD_KEY,
-                                 .expected_mod_revision = stepping->old.mod_revision,
+                                 .expected_mod_revision = rotation->old.mod_revision,
                                  .is_delete = true};
         return count;
     }
-    ca_record_unpack(stepping->ca.value, &ca);
+    ca_record_unpack(rotation->ca.value, &ca);
     ca_record_pack(
         old, &(struct ca_record){.certificate = ca.certificate, .sealed_key = SLICE("")});
     items[count++] =
         (struct system_item){.key = CA_KEY,
-                             .expected_mod_revision = stepping->ca.mod_revision,
-                             .value = stepping->next.value};
+                             .expected_mod_revision = rotation->ca.mod_revision,
+                             .value = rotation->next.value};
     items[count++] =
         (struct system_item){.key = CA_NEXT_KEY,
-                             .expected_mod_revision = stepping->next.mod_revision,
+                             .expected_mod_revision = rotation->next.mod_revision,
                              .is_delete = true};
     items[count++] = (struct system_item){.key = CA_OLD_KEY, .value = buffer_slice(old)};
     return count;
 }
 
 /* The entry is rejected after a concurrent change. The next check then decides again. */
-static void stepped(struct control_call *call)
+static void on_step_done(struct control_call *call)
 {
     if (call->member.result == GW_OK)
         log_event(LOG_INFO, "authority", "a step of its rotation is done",
@@ -99,7 +99,7 @@ static void stepped(struct control_call *call)
 bool cluster_ca_step(struct control *control)
 {
     const struct command_header header = {.wall_ms = time_wall_ms()};
-    struct stepping stepping = {0};
+    struct rotation rotation = {0};
     struct system_item items[3];
     struct buffer old, command;
     struct txn *txn;
@@ -107,21 +107,21 @@ bool cluster_ca_step(struct control *control)
 
     if (env_begin_read(control->env, &txn) != GW_OK)
         return false;
-    buffer_init(&stepping.bundle, 256u << 10);
+    buffer_init(&rotation.bundle, 256u << 10);
     buffer_init(&old, 128u << 10);
     buffer_init(&command, 0);
-    is_due = look(txn, &stepping);
+    is_due = read_rotation(txn, &rotation);
     for (size_t i = 0; is_due && i < control->nodes.count; i++)
-        is_due = is_so_far(txn, &stepping, control->nodes.items[i].id);
+        is_due = is_ready_for_step(txn, &rotation, control->nodes.items[i].id);
     if (is_due) {
-        size_t count = turn(&stepping, &old, items);
+        size_t count = build_switch_items(&rotation, &old, items);
         is_sent = !old.failed && system_encode(&command, &header, items, count) &&
                   control_call(control, MEMBER_PROPOSE, buffer_slice(&command), 0, 0,
-                               stepped, NULL);
+                               on_step_done, NULL);
     }
     txn_abort(txn);
-    certificate_free(stepping.signs);
-    buffer_deinit(&stepping.bundle);
+    certificate_free(rotation.signs);
+    buffer_deinit(&rotation.bundle);
     buffer_deinit(&old);
     buffer_deinit(&command);
     return is_sent;

@@ -39,7 +39,7 @@ static void renew_relay_tls(struct control *control)
 }
 
 /* A certificate, its key and the trusted CAs, both as PEM and parsed. */
-struct kit {
+struct credential_set {
     X509 *certificate;
     EVP_PKEY *key;
     struct certificate_bundle authorities;
@@ -48,8 +48,8 @@ struct kit {
 
 struct credentials {
     struct control *control;
-    struct kit used;
-    struct kit fresh; /* while it is being written */
+    struct credential_set used;
+    struct credential_set fresh; /* while it is being written */
     struct job job;
     credentials_fn done;
     struct error err;
@@ -59,51 +59,55 @@ struct credentials {
 
 /* ---- credential sets ---- */
 
-static void kit_init(struct kit *kit)
+static void credential_set_init(struct credential_set *credential_set)
 {
-    memset(kit, 0, sizeof *kit);
-    buffer_init(&kit->certificate_pem, PEM_MAX);
-    buffer_init(&kit->key_pem, PEM_MAX);
-    buffer_init(&kit->authorities_pem, PEM_MAX);
+    memset(credential_set, 0, sizeof *credential_set);
+    buffer_init(&credential_set->certificate_pem, PEM_MAX);
+    buffer_init(&credential_set->key_pem, PEM_MAX);
+    buffer_init(&credential_set->authorities_pem, PEM_MAX);
 }
 
-static void kit_deinit(struct kit *kit)
+static void credential_set_deinit(struct credential_set *credential_set)
 {
-    certificate_free(kit->certificate);
-    key_free(kit->key);
-    certificate_bundle_deinit(&kit->authorities);
-    key_buffer_wipe(&kit->key_pem);
-    buffer_deinit(&kit->certificate_pem);
-    buffer_deinit(&kit->authorities_pem);
-    kit->certificate = NULL;
-    kit->key = NULL;
+    certificate_free(credential_set->certificate);
+    key_free(credential_set->key);
+    certificate_bundle_deinit(&credential_set->authorities);
+    key_buffer_wipe(&credential_set->key_pem);
+    buffer_deinit(&credential_set->certificate_pem);
+    buffer_deinit(&credential_set->authorities_pem);
+    credential_set->certificate = NULL;
+    credential_set->key = NULL;
 }
 
 /* Parses the PEM texts. */
-static enum result kit_read(struct kit *kit, struct error *err)
+static enum result credential_set_read(struct credential_set *credential_set,
+                                       struct error *err)
 {
-    if (certificate_from_pem(buffer_slice(&kit->certificate_pem), &kit->certificate, err) ==
-            GW_OK &&
-        key_from_pem(buffer_slice(&kit->key_pem), &kit->key, err) == GW_OK)
-        certificate_bundle_from_pem(buffer_slice(&kit->authorities_pem), &kit->authorities,
-                                    err);
+    if (certificate_from_pem(buffer_slice(&credential_set->certificate_pem),
+                             &credential_set->certificate, err) == GW_OK &&
+        key_from_pem(buffer_slice(&credential_set->key_pem), &credential_set->key, err) ==
+            GW_OK)
+        certificate_bundle_from_pem(buffer_slice(&credential_set->authorities_pem),
+                                    &credential_set->authorities, err);
     return err->code;
 }
 
-static enum result kit_check(const struct credentials *credentials, const struct kit *kit,
-                             struct error *err)
+static enum result credential_set_check(const struct credentials *credentials,
+                                        const struct credential_set *credential_set,
+                                        struct error *err)
 {
     const struct identity_file *own = &credentials->control->options.identity;
     struct identity shown;
     bool is_signed = false;
 
-    for (size_t i = 0; i < kit->authorities.count; i++)
-        is_signed |= certificate_is_signed_by(kit->certificate, kit->authorities.items[i]);
+    for (size_t i = 0; i < credential_set->authorities.count; i++)
+        is_signed |= certificate_is_signed_by(credential_set->certificate,
+                                              credential_set->authorities.items[i]);
     if (!is_signed)
         return error_set(err, GW_INVALID, "the certificate is not signed by a trusted CA");
-    if (!certificate_key_matches(kit->certificate, kit->key))
+    if (!certificate_key_matches(credential_set->certificate, credential_set->key))
         return error_set(err, GW_INVALID, "the certificate is for another key");
-    if (identity_from_certificate(kit->certificate, &shown, err) != GW_OK)
+    if (identity_from_certificate(credential_set->certificate, &shown, err) != GW_OK)
         return err->code;
     if (shown.kind != IDENTITY_NODE || shown.node_id != own->node_id ||
         strcmp(shown.cluster_id, own->cluster_id) != 0)
@@ -113,20 +117,24 @@ static enum result kit_check(const struct credentials *credentials, const struct
 }
 
 /* Only what is new is checked: what is in use must not block its own replacement. */
-static enum result check_dates(const struct credentials *credentials, const struct kit *kit,
+static enum result check_dates(const struct credentials *credentials,
+                               const struct credential_set *credential_set,
                                struct error *err)
 {
-    const struct kit *used = &credentials->used;
+    const struct credential_set *used = &credentials->used;
 
-    if (X509_cmp(kit->certificate, used->certificate) != 0 &&
-        clocks_check_certificate(credentials->control, kit->certificate, err) != GW_OK)
+    if (X509_cmp(credential_set->certificate, used->certificate) != 0 &&
+        clocks_check_certificate(credentials->control, credential_set->certificate, err) !=
+            GW_OK)
         return err->code;
-    for (size_t i = 0; i < kit->authorities.count; i++) {
+    for (size_t i = 0; i < credential_set->authorities.count; i++) {
         bool is_new = true;
         for (size_t k = 0; k < used->authorities.count; k++)
-            is_new &= X509_cmp(kit->authorities.items[i], used->authorities.items[k]) != 0;
-        if (is_new && clocks_check_certificate(credentials->control,
-                                               kit->authorities.items[i], err) != GW_OK)
+            is_new &= X509_cmp(credential_set->authorities.items[i],
+                               used->authorities.items[k]) != 0;
+        if (is_new &&
+            clocks_check_certificate(credentials->control,
+                                     credential_set->authorities.items[i], err) != GW_OK)
             return error_wrap(err, "the new CA");
     }
     return GW_OK;
@@ -150,7 +158,7 @@ static enum result read_pem(const struct credentials *credentials, const char *n
 
 static struct tls_self self_of(const struct credentials *credentials)
 {
-    const struct kit *used = &credentials->used;
+    const struct credential_set *used = &credentials->used;
 
     return (struct tls_self){.certificate = used->certificate,
                              .key = used->key,
@@ -189,7 +197,7 @@ enum result credentials_relay_tls(const struct credentials *credentials,
                                   struct tls_server **ret_serve,
                                   struct tls_upstream **ret_dial, struct error *err)
 {
-    const struct kit *used = &credentials->used;
+    const struct credential_set *used = &credentials->used;
     const char *cluster_id = credentials->control->options.identity.cluster_id;
     const struct chain chain = {.items = {used->certificate}, .count = 1};
     const struct tls_server_certificate own = {
@@ -271,7 +279,7 @@ static void note_trust(struct credentials *credentials)
 static void run_certificate(struct job *job)
 {
     struct credentials *credentials = job->owner;
-    struct kit *fresh = &credentials->fresh;
+    struct credential_set *fresh = &credentials->fresh;
     struct error *err = &credentials->err;
     char next[PATH_SIZE], key[PATH_SIZE], certificate[PATH_SIZE];
 
@@ -323,23 +331,23 @@ static void installed(struct job *job)
     struct error *err = &credentials->err;
 
     if (err->code == GW_OK) {
-        struct kit old = credentials->used;
+        struct credential_set old = credentials->used;
         credentials->used = credentials->fresh;
-        kit_init(&credentials->fresh);
-        kit_deinit(&old);
+        credential_set_init(&credentials->fresh);
+        credential_set_deinit(&old);
         note_trust(credentials);
         if (!credentials->control->is_ending)
             use(credentials, err);
     }
-    kit_deinit(&credentials->fresh);
-    kit_init(&credentials->fresh);
+    credential_set_deinit(&credentials->fresh);
+    credential_set_init(&credentials->fresh);
     credentials->done(credentials->control, err);
 }
 
 /* Checks the PEM texts in `fresh`, and writes them. */
 static void install(struct credentials *credentials, job_fn run, credentials_fn done)
 {
-    struct kit *fresh = &credentials->fresh;
+    struct credential_set *fresh = &credentials->fresh;
     struct error *err = &credentials->err;
 
     *err = ERROR_NONE;
@@ -347,22 +355,23 @@ static void install(struct credentials *credentials, job_fn run, credentials_fn 
     if (fresh->certificate_pem.failed || fresh->key_pem.failed ||
         fresh->authorities_pem.failed)
         error_set(err, GW_NO_MEMORY, "install new credentials");
-    else if (kit_read(fresh, err) == GW_OK && kit_check(credentials, fresh, err) == GW_OK)
+    else if (credential_set_read(fresh, err) == GW_OK &&
+             credential_set_check(credentials, fresh, err) == GW_OK)
         check_dates(credentials, fresh, err);
     if (err->code == GW_OK) {
         job_start(&credentials->job, credentials->control->loop, run, installed,
                   credentials);
         return;
     }
-    kit_deinit(fresh);
-    kit_init(fresh);
+    credential_set_deinit(fresh);
+    credential_set_init(fresh);
     done(credentials->control, err);
 }
 
 void credentials_install(struct credentials *credentials, EVP_PKEY *key,
                          struct slice certificate_pem, credentials_fn done)
 {
-    struct kit *fresh = &credentials->fresh;
+    struct credential_set *fresh = &credentials->fresh;
     struct error ignored;
 
     buffer_append_slice(&fresh->certificate_pem, certificate_pem);
@@ -375,7 +384,7 @@ void credentials_install(struct credentials *credentials, EVP_PKEY *key,
 void credentials_install_authorities(struct credentials *credentials, struct slice pem,
                                      credentials_fn done)
 {
-    struct kit *fresh = &credentials->fresh;
+    struct credential_set *fresh = &credentials->fresh;
 
     buffer_append_slice(&fresh->certificate_pem,
                         buffer_slice(&credentials->used.certificate_pem));
@@ -395,14 +404,14 @@ static enum result credentials_open(struct control *control,
     if (credentials == NULL)
         return error_set(err, GW_NO_MEMORY, "open the credentials");
     credentials->control = control;
-    kit_init(&credentials->used);
-    kit_init(&credentials->fresh);
+    credential_set_init(&credentials->used);
+    credential_set_init(&credentials->fresh);
     credentials_note_keys(credentials);
     if (read_pem(credentials, "node.pem", &credentials->used.certificate_pem, err) !=
             GW_OK ||
         read_pem(credentials, "node.key", &credentials->used.key_pem, err) != GW_OK ||
         read_pem(credentials, "ca.pem", &credentials->used.authorities_pem, err) != GW_OK ||
-        kit_read(&credentials->used, err) != GW_OK) {
+        credential_set_read(&credentials->used, err) != GW_OK) {
         credentials_free(credentials);
         return error_wrap(err, "open the credentials");
     }
@@ -416,8 +425,8 @@ static void credentials_free(struct credentials *credentials)
 {
     if (credentials == NULL)
         return;
-    kit_deinit(&credentials->used);
-    kit_deinit(&credentials->fresh);
+    credential_set_deinit(&credentials->used);
+    credential_set_deinit(&credentials->fresh);
     free(credentials);
 }
 

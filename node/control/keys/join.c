@@ -103,7 +103,7 @@ static bool read_request(struct joining *joining)
            joining->token.size != 0;
 }
 
-static void welcome(struct joining *joining, uint64_t id)
+static void send_credentials(struct joining *joining, uint64_t id)
 {
     struct control *control = joining->control;
     struct buffer certificate, ca, out;
@@ -160,7 +160,7 @@ static void joined(struct control_call *call)
 
     bool has_detail = command_detail_unpack(buffer_slice(&call->member.reply), &detail);
     if (result == GW_OK && has_detail && detail.number != 0) {
-        welcome(joining, detail.number);
+        send_credentials(joining, detail.number);
     } else {
         char sentence[512];
         if (has_detail && detail.text.size != 0)
@@ -324,7 +324,7 @@ static void propose(struct joining *joining)
     buffer_deinit(&command);
 }
 
-static void carried(struct control_call *call)
+static void on_leader_response(struct control_call *call)
 {
     struct joining *joining = call->owner;
 
@@ -357,7 +357,7 @@ static void join_arrived(struct control *control, struct member_forwarded *forwa
     } else if (forwarded->from != 0) {
         refuse(joining, GW_NOT_LEADER, "leadership is moving: try again");
     } else if (!control_call(control, MEMBER_FORWARD, buffer_slice(&forwarded->payload), 0,
-                             0, carried, joining)) {
+                             0, on_leader_response, joining)) {
         refuse(joining, GW_NO_MEMORY, "out of memory");
     }
 }

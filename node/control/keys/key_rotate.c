@@ -31,25 +31,25 @@ struct key_rotate_state {
 
 static struct key_rotate_state *key_rotate_state(const struct control *control);
 
-struct stepping {
+struct rotation {
     struct record next, old, keys; /* mod_revision 0: absent; borrowed */
     struct turning_record turning;
     struct keys_record known;
 };
 
-static bool look(struct txn *txn, struct stepping *stepping)
+static bool read_rotation(struct txn *txn, struct rotation *rotation)
 {
-    record_get(txn, KEYS_NEXT_KEY, &stepping->next);
-    record_get(txn, KEYS_OLD_KEY, &stepping->old);
-    if (stepping->next.mod_revision == 0 && stepping->old.mod_revision == 0)
+    record_get(txn, KEYS_NEXT_KEY, &rotation->next);
+    record_get(txn, KEYS_OLD_KEY, &rotation->old);
+    if (rotation->next.mod_revision == 0 && rotation->old.mod_revision == 0)
         return false;
-    if (record_get(txn, KEYS_KEY, &stepping->keys) == GW_OK)
-        keys_record_unpack(stepping->keys.value, &stepping->known);
-    return stepping->next.mod_revision == 0 ||
-           turning_record_unpack(stepping->next.value, &stepping->turning);
+    if (record_get(txn, KEYS_KEY, &rotation->keys) == GW_OK)
+        keys_record_unpack(rotation->keys.value, &rotation->known);
+    return rotation->next.mod_revision == 0 ||
+           turning_record_unpack(rotation->next.value, &rotation->turning);
 }
 
-static bool is_so_far(struct txn *txn, const struct stepping *stepping, uint64_t id)
+static bool is_ready_for_step(struct txn *txn, const struct rotation *rotation, uint64_t id)
 {
     struct key_inventory_record holding;
     struct record record;
@@ -58,12 +58,12 @@ static bool is_so_far(struct txn *txn, const struct stepping *stepping, uint64_t
     if (record_get(txn, key_inventory_record_key(id, key), &record) != GW_OK ||
         !key_inventory_record_unpack(record.value, &holding))
         return false;
-    return stepping->next.mod_revision != 0
-               ? slice_equal(holding.other_key, stepping->turning.name)
-               : slice_equal(holding.key, stepping->known.current);
+    return rotation->next.mod_revision != 0
+               ? slice_equal(holding.other_key, rotation->turning.name)
+               : slice_equal(holding.key, rotation->known.current);
 }
 
-static void stepped(struct control_call *call)
+static void on_step_done(struct control_call *call)
 {
     if (call->member.result == GW_OK)
         log_event(LOG_INFO, "keyring", "a step of the cluster key's rotation is done",
@@ -91,7 +91,7 @@ static bool encode(struct txn *txn, const struct seal_key *from, const struct se
 
 /* The entry that activates the key also reseals all sealed records. */
 static bool encode_change(const struct control *control, struct txn *txn,
-                          struct stepping *stepping, uint64_t wall_ms,
+                          struct rotation *rotation, uint64_t wall_ms,
                           struct buffer *command)
 {
     const struct command_header header = {.wall_ms = wall_ms};
@@ -102,21 +102,21 @@ static bool encode_change(const struct control *control, struct txn *txn,
         return false;
     seal_key_name(&control->key, old_name);
     seal_key_name(&control->other_key, name);
-    if (!slice_equal(slice_from_string(name), stepping->turning.name))
+    if (!slice_equal(slice_from_string(name), rotation->turning.name))
         return false;
     buffer_init(&keys, 4096);
     buffer_init(&old, 4096);
-    stepping->known.current = stepping->turning.name;
-    stepping->known.rotated_ms = wall_ms;
-    keys_record_pack(&keys, &stepping->known);
+    rotation->known.current = rotation->turning.name;
+    rotation->known.rotated_ms = wall_ms;
+    keys_record_pack(&keys, &rotation->known);
     turning_record_pack(&old, &(struct turning_record){.name = slice_from_string(old_name),
                                                        .sealed = SLICE("")});
     const struct system_item items[] = {
         {.key = KEYS_KEY,
-         .expected_mod_revision = stepping->keys.mod_revision,
+         .expected_mod_revision = rotation->keys.mod_revision,
          .value = buffer_slice(&keys)},
         {.key = KEYS_NEXT_KEY,
-         .expected_mod_revision = stepping->next.mod_revision,
+         .expected_mod_revision = rotation->next.mod_revision,
          .is_delete = true},
         {.key = KEYS_OLD_KEY, .value = buffer_slice(&old)}};
     bool is_encoded =
@@ -128,17 +128,17 @@ static bool encode_change(const struct control *control, struct txn *txn,
 
 /* --- secrets in resources ------------------------------------------------- */
 
-struct turn {
+struct reseal_batch {
     struct write write;
     struct buffer body;
     struct control *control;
 };
 
-static void turned(struct write *write)
+static void on_resealed(struct write *write)
 {
-    struct turn *turn = write->owner;
+    struct reseal_batch *reseal_batch = write->owner;
 
-    key_rotate_state(turn->control)->is_resealing = false;
+    key_rotate_state(reseal_batch->control)->is_resealing = false;
     if (write->result == GW_OK)
         log_event(LOG_INFO, "keyring", "secrets are sealed by the new key",
                   LOG_U64("revision", write->revision),
@@ -151,8 +151,8 @@ static void turned(struct write *write)
             LOG_MESSAGE(
                 "could not re-encrypt secrets with the new cluster key; retrying soon"));
     write_deinit(write);
-    buffer_deinit(&turn->body);
-    free(turn);
+    buffer_deinit(&reseal_batch->body);
+    free(reseal_batch);
 }
 
 /* Applies the stored object again, so that the write path reseals it. */
@@ -181,7 +181,7 @@ static void emit_sealed(struct emit *emit, const struct secret_keys *keys,
 }
 
 /* Returns true while a change is in flight or is not visible here yet. */
-static bool turn_secrets(struct control *control, struct txn *txn)
+static bool reseal_secrets(struct control *control, struct txn *txn)
 {
     const struct secret_keys keys = {control->key, control->other_key,
                                      control->has_other_key};
@@ -194,30 +194,30 @@ static bool turn_secrets(struct control *control, struct txn *txn)
         return true;
     if (!keys.has_other || !secrets_are_old(&keys, &control->visible->catalog))
         return false;
-    struct turn *turn = calloc(1, sizeof *turn);
-    if (turn == NULL)
+    struct reseal_batch *reseal_batch = calloc(1, sizeof *reseal_batch);
+    if (reseal_batch == NULL)
         return true;
-    turn->control = control;
-    buffer_init(&turn->body, 0);
-    emit_init(&emit, &turn->body, false);
+    reseal_batch->control = control;
+    buffer_init(&reseal_batch->body, 0);
+    emit_init(&emit, &reseal_batch->body, false);
     emit_sealed(&emit, &keys, &control->visible->catalog);
-    write_init(&turn->write);
-    turn->write.type = WRITE_APPLY;
-    turn->write.body = buffer_slice(&turn->body);
-    turn->write.is_rotation = true;
-    turn->write.actor = SLICE("quorumgate");
-    turn->write.message = SLICE("cluster key rotated");
-    turn->write.owner = turn;
-    turn->write.done = turned;
+    write_init(&reseal_batch->write);
+    reseal_batch->write.type = WRITE_APPLY;
+    reseal_batch->write.body = buffer_slice(&reseal_batch->body);
+    reseal_batch->write.is_rotation = true;
+    reseal_batch->write.actor = SLICE("quorumgate");
+    reseal_batch->write.message = SLICE("cluster key rotated");
+    reseal_batch->write.owner = reseal_batch;
+    reseal_batch->write.done = on_resealed;
     key_rotate_state(control)->is_resealing = true;
-    proposer_submit(proposer_of(control), &turn->write);
+    proposer_submit(proposer_of(control), &reseal_batch->write);
     return true;
 }
 
 bool keyring_step(struct control *control)
 {
     const struct command_header header = {.wall_ms = time_wall_ms()};
-    struct stepping stepping = {0};
+    struct rotation rotation = {0};
     struct buffer command;
     struct txn *txn;
     bool is_due, is_sent = false;
@@ -225,16 +225,16 @@ bool keyring_step(struct control *control)
     if (env_begin_read(control->env, &txn) != GW_OK)
         return false;
     buffer_init(&command, 0);
-    is_due = look(txn, &stepping);
+    is_due = read_rotation(txn, &rotation);
     for (size_t i = 0; is_due && i < control->nodes.count; i++)
-        is_due = is_so_far(txn, &stepping, control->nodes.items[i].id);
-    if (is_due && stepping.next.mod_revision != 0) {
-        is_sent = encode_change(control, txn, &stepping, header.wall_ms, &command);
-    } else if (is_due && turn_secrets(control, txn)) {
+        is_due = is_ready_for_step(txn, &rotation, control->nodes.items[i].id);
+    if (is_due && rotation.next.mod_revision != 0) {
+        is_sent = encode_change(control, txn, &rotation, header.wall_ms, &command);
+    } else if (is_due && reseal_secrets(control, txn)) {
         is_sent = false;
     } else if (is_due) {
         const struct system_item item = {.key = KEYS_OLD_KEY,
-                                         .expected_mod_revision = stepping.old.mod_revision,
+                                         .expected_mod_revision = rotation.old.mod_revision,
                                          .is_delete = true};
         const struct seal_key *from =
             control->has_other_key ? &control->other_key : &control->key;
@@ -242,7 +242,7 @@ bool keyring_step(struct control *control)
     }
     txn_abort(txn);
     is_sent = is_sent && control_call(control, MEMBER_PROPOSE, buffer_slice(&command), 0, 0,
-                                      stepped, NULL);
+                                      on_step_done, NULL);
     buffer_deinit(&command);
     return is_sent;
 }

@@ -23,7 +23,7 @@ static const struct form keys_export_form = {
                 .is_required = true}},
     .refusal = GW_INVALID};
 
-static void answer(struct request *request)
+static void respond(struct request *request)
 {
     const struct control *control = request->control;
     struct buffer public_key, sealed, text;
@@ -66,7 +66,7 @@ static void recorded(struct control_call *call)
     struct request *request = call->owner;
 
     if (call->member.result == GW_OK)
-        answer(request);
+        respond(request);
     else
         request_fail_call(request, call);
     control_call_free(call);
@@ -117,7 +117,7 @@ static void export(struct request *request)
     keys_record_pack(&value, &record);
     item.value = buffer_slice(&value);
     if (control->nodes.format < 2)
-        answer(request); /* the export cannot be recorded yet */
+        respond(request); /* the export cannot be recorded yet */
     else if (result != GW_OK)
         request_fail(request, result, "read the cluster key's record: %s",
                      result_text(result));

@@ -7,8 +7,8 @@
 #include "raft/fsm/node_record.h"
 #include "store/records.h"
 
-static bool turn(const struct seal_key *from, const struct seal_key *to, struct slice value,
-                 struct buffer *out)
+static bool reseal_record(const struct seal_key *from, const struct seal_key *to,
+                          struct slice value, struct buffer *out)
 {
     struct error err = ERROR_NONE;
     struct buffer plain, sealed;
@@ -50,7 +50,7 @@ bool reseal_init(struct reseal *reseal, struct txn *txn, const struct seal_key *
         enum result result = record_get(txn, keys[i], &record);
         if (result == GW_NOT_FOUND)
             continue;
-        is_whole &= result == GW_OK && turn(from, to, record.value, value);
+        is_whole &= result == GW_OK && reseal_record(from, to, record.value, value);
         if (value->size > 0)
             reseal->items[reseal->count++] =
                 (struct system_item){.key = keys[i],

@@ -67,7 +67,7 @@ static bool is_any(const struct address *address)
 
 /* Whether the Listener moves between one address and the wildcard address on the same
  * port. A plain bind would always conflict with its own sockets. */
-static bool is_in_own_way(const struct listener_entry *entry)
+static bool conflicts_with_own_bind(const struct listener_entry *entry)
 {
     struct error err = ERROR_NONE;
     struct address held, wanted;
@@ -92,7 +92,7 @@ static void fail_listener(struct listener_entry *entry, const char *why)
 
 /* Ensures that the Listener has a socket on its bind address for each worker. On
  * failure it keeps its previous sockets and records the error. */
-static void see_to_sockets(struct control *control, struct listener_entry *entry)
+static void ensure_sockets(struct control *control, struct listener_entry *entry)
 {
     struct error err = ERROR_NONE;
     struct listen_sockets *fresh = NULL;
@@ -103,7 +103,7 @@ static void see_to_sockets(struct control *control, struct listener_entry *entry
                       LOG_MESSAGE("could not open a listening socket for every worker"));
     } else if (listen_sockets_open(entry->bind, control->side.workers,
                                    is_ours(publish_state(control), entry->bind) ||
-                                       is_in_own_way(entry),
+                                       conflicts_with_own_bind(entry),
                                    &fresh, &err) != GW_OK) {
         fail_listener(entry, err.text);
         return;
@@ -274,7 +274,7 @@ static struct listener_entry *make_entries(struct control *control,
             listen_sockets_free(entry->sockets);
             entry->sockets = NULL;
         } else if (!control->is_draining && has_files_for(control, entry, open_sockets)) {
-            see_to_sockets(control, entry);
+            ensure_sockets(control, entry);
         }
         open_sockets = open_sockets - count_before + socket_count(entry);
         entry->has_new_sockets = publish_state(control)->are_workers_new || had_failed ||

@@ -18,12 +18,12 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define ALONE_LEAST_MS    1000 /* the minimum of failClosedAfter */
-#define REST_FACTOR       2
-#define REST_MAX_US       500000
-#define REST_SHORT_FACTOR 10
-#define REST_SHORT_MIN_US 5000
-#define REST_SHORT_MAX_US 10000
+#define FAIL_CLOSED_MIN_MS 1000 /* the minimum of failClosedAfter */
+#define REST_FACTOR        2
+#define REST_MAX_US        500000
+#define REST_SHORT_FACTOR  10
+#define REST_SHORT_MIN_US  5000
+#define REST_SHORT_MAX_US  10000
 
 /* A worker usually drops the last reference of an old runtime config, and must not
  * spend time freeing megabytes. The config is mailed back here and freed on the thread
@@ -274,7 +274,7 @@ static uint64_t clamp(uint64_t value, uint64_t low, uint64_t high)
     return value < low ? low : value > high ? high : value;
 }
 
-static uint64_t rest_of(uint64_t took_us)
+static uint64_t pause_for(uint64_t took_us)
 {
     uint64_t rest =
         clamp(took_us * REST_SHORT_FACTOR, REST_SHORT_MIN_US, REST_SHORT_MAX_US);
@@ -289,7 +289,7 @@ static void compile_done(struct job *job)
     uint64_t revision = publish->compiling->catalog.revision;
     uint64_t now_us = time_monotonic_us();
 
-    publish->rest_until_us = now_us + rest_of(now_us - publish->began_us);
+    publish->rest_until_us = now_us + pause_for(now_us - publish->began_us);
     catalog_version_unref(publish->compiling);
     publish->compiling = NULL;
     if (publish->fresh != NULL && control->is_ending) {
@@ -332,7 +332,7 @@ static void start(struct control *control)
     job_start(&publish->job, control->loop, compile_run, compile_done, control);
 }
 
-static void rested(uv_timer_t *timer)
+static void on_pause_over(uv_timer_t *timer)
 {
     struct control *control = timer->data;
 
@@ -363,7 +363,7 @@ void publish_start(struct control *control)
         if (publish->is_resting)
             return;
         publish->is_resting = true;
-        uv_timer_start(&publish->rest, rested,
+        uv_timer_start(&publish->rest, on_pause_over,
                        (publish->rest_until_us - now_us + 999) / 1000, 0);
         return;
     }
@@ -372,11 +372,12 @@ void publish_start(struct control *control)
 
 /* Whether this node's lag has crossed a Consumer's failClosedAfter since the last
  * compile, in either direction. */
-static bool has_crossed(const struct catalog *catalog, uint64_t before_ms, uint64_t now_ms)
+static bool has_crossed_fail_closed(const struct catalog *catalog, uint64_t before_ms,
+                                    uint64_t now_ms)
 {
     const struct resource *resource;
 
-    if (before_ms < ALONE_LEAST_MS && now_ms < ALONE_LEAST_MS)
+    if (before_ms < FAIL_CLOSED_MIN_MS && now_ms < FAIL_CLOSED_MIN_MS)
         return false;
     catalog_each(catalog, KIND_CONSUMER, resource)
     {
@@ -390,8 +391,9 @@ static bool has_crossed(const struct catalog *catalog, uint64_t before_ms, uint6
 static void publish_alone(struct control *control)
 {
     if (control->visible != NULL &&
-        has_crossed(&control->visible->catalog, publish_state(control)->options.alone_ms,
-                    control_lag_ms(control)))
+        has_crossed_fail_closed(&control->visible->catalog,
+                                publish_state(control)->options.alone_ms,
+                                control_lag_ms(control)))
         publish_again(control);
 }
 
@@ -431,7 +433,7 @@ static enum result publish_first(struct control *control, struct error *err)
 
 /* --- files ---------------------------------------------------------------- */
 
-static void look_run(struct job *job)
+static void file_check_run(struct job *job)
 {
     struct control *control = job->owner;
 
@@ -439,7 +441,7 @@ static void look_run(struct job *job)
                                        file_cache_are_stale(&publish_state(control)->pages);
 }
 
-static void look_done(struct job *job)
+static void file_check_done(struct job *job)
 {
     struct control *control = job->owner;
 
@@ -451,7 +453,7 @@ static void look_done(struct job *job)
 }
 
 /* The file check and compiles exclude each other, because both read the caches. */
-static void publish_look(struct control *control)
+static void start_file_check(struct control *control)
 {
     struct publish *publish = publish_state(control);
 
@@ -461,7 +463,7 @@ static void publish_look(struct control *control)
     if (!tls_maker_may_be_stale(&publish->maker) && !file_cache_are_there(&publish->pages))
         return;
     publish->is_looking = true;
-    job_start(&publish->look, control->loop, look_run, look_done, control);
+    job_start(&publish->look, control->loop, file_check_run, file_check_done, control);
 }
 
 static void publish_close(struct control *control)
@@ -545,7 +547,7 @@ static void on_tick_1s(struct control *control, uint64_t now_ms)
 static void on_tick_2s(struct control *control, uint64_t now_ms)
 {
     (void)now_ms;
-    publish_look(control);
+    start_file_check(control);
 }
 
 static void on_nodes_changed(struct control *control, const struct nodes_change *change)

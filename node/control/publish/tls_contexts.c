@@ -39,7 +39,7 @@ struct tls_made {
 };
 
 /* A context that is being built. */
-struct making {
+struct context_build {
     struct tls_maker *maker;
     const struct catalog *catalog;
     const char *what; /* "listener" */
@@ -112,27 +112,29 @@ static struct tls_made *find_made(struct tls_maker *maker, bool is_dial, struct 
     return NULL;
 }
 
-static bool is_same_basis(const struct tls_made *made, const struct making *making)
+static bool is_same_basis(const struct tls_made *made,
+                          const struct context_build *context_build)
 {
     return made != NULL &&
-           slice_equal(buffer_slice(&made->basis), buffer_slice(&making->basis));
+           slice_equal(buffer_slice(&made->basis), buffer_slice(&context_build->basis));
 }
 
-static bool is_current(const struct tls_made *made, const struct making *making)
+static bool is_current(const struct tls_made *made,
+                       const struct context_build *context_build)
 {
-    return is_same_basis(made, making) &&
+    return is_same_basis(made, context_build) &&
            slice_equal(buffer_slice(&made->keys),
-                       slice_from_string(making->maker->keys_name)) &&
+                       slice_from_string(context_build->maker->keys_name)) &&
            !file_stamp_are_stale(&made->files) && !is_renewal_due(made);
 }
 
 /* Takes the buffers and references. A context that cannot be cached is rebuilt in
  * every compile. */
-static void keep_made(struct making *making, bool is_dial, struct tls_server *serve,
-                      struct tls_upstream *dial)
+static void keep_made(struct context_build *context_build, bool is_dial,
+                      struct tls_server *serve, struct tls_upstream *dial)
 {
-    struct tls_maker *maker = making->maker;
-    struct tls_made *made = find_made(maker, is_dial, making->name);
+    struct tls_maker *maker = context_build->maker;
+    struct tls_made *made = find_made(maker, is_dial, context_build->name);
 
     if (made == NULL && maker->count == maker->capacity) {
         size_t capacity = maker->capacity == 0 ? 8 : 2 * maker->capacity;
@@ -148,7 +150,7 @@ static void keep_made(struct making *making, bool is_dial, struct tls_server *se
     if (made == NULL) {
         made = &maker->made[maker->count++];
         *made = (struct tls_made){.is_dial = is_dial};
-        snprintf(made->name, sizeof made->name, "%.*s", SLICE_ARG(making->name));
+        snprintf(made->name, sizeof made->name, "%.*s", SLICE_ARG(context_build->name));
         buffer_init(&made->keys, 0);
     } else {
         tls_server_unref(made->serve);
@@ -159,23 +161,23 @@ static void keep_made(struct making *making, bool is_dial, struct tls_server *se
     }
     made->serve = serve;
     made->dial = dial;
-    made->basis = making->basis;
-    made->files = making->files;
-    made->issuance = making->issuance;
+    made->basis = context_build->basis;
+    made->files = context_build->files;
+    made->issuance = context_build->issuance;
     buffer_append_slice(&made->keys, slice_from_string(maker->keys_name));
     made->round = maker->round;
-    buffer_init(&making->basis, 0);
-    buffer_init(&making->files, 0);
+    buffer_init(&context_build->basis, 0);
+    buffer_init(&context_build->files, 0);
 }
 
 /* --- reading -------------------------------------------------------------- */
 
-static enum result read_blob(struct making *making, const struct resource *resource,
-                             const char *path, const struct blob *blob, struct buffer *out,
-                             struct error *err)
+static enum result read_blob(struct context_build *context_build,
+                             const struct resource *resource, const char *path,
+                             const struct blob *blob, struct buffer *out, struct error *err)
 {
-    return secrets_read(&making->maker->keys, resource, path, blob, &making->files, out,
-                        err);
+    return secrets_read(&context_build->maker->keys, resource, path, blob,
+                        &context_build->files, out, err);
 }
 
 struct loaded {
@@ -191,15 +193,16 @@ static void loaded_deinit(struct loaded *loaded)
     buffer_deinit(&loaded->ocsp);
 }
 
-static void warn(const struct making *making, struct slice certificate, const char *why)
+static void warn(const struct context_build *context_build, struct slice certificate,
+                 const char *why)
 {
     log_event(LOG_WARN, "tls", "certificate", LOG_SLICE("certificate", certificate),
-              LOG_SLICE(making->what, making->name), LOG_STR("why", why),
+              LOG_SLICE(context_build->what, context_build->name), LOG_STR("why", why),
               LOG_MESSAGE("a certificate has a problem"));
 }
 
 /* An unusable OCSP staple is left out, so clients that need none are still served. */
-static void load_ocsp(struct making *making, const struct resource *resource,
+static void load_ocsp(struct context_build *context_build, const struct resource *resource,
                       struct loaded *loaded)
 {
     const struct certificate_spec *spec = resource->certificate;
@@ -210,27 +213,28 @@ static void load_ocsp(struct making *making, const struct resource *resource,
     if (spec->ocsp.form == BLOB_NONE)
         return;
     buffer_init(&text, TLS_CONTEXTS_FILE_MAX);
-    if (read_blob(making, resource, "spec.ocsp", &spec->ocsp, &text, &err) != GW_OK ||
+    if (read_blob(context_build, resource, "spec.ocsp", &spec->ocsp, &text, &err) !=
+            GW_OK ||
         chain_read_ocsp(&loaded->chain, buffer_slice(&text), &loaded->ocsp, &until_ms,
                         &err) != GW_OK) {
         buffer_reset(&loaded->ocsp);
-        warn(making, resource->name, err.text);
+        warn(context_build, resource->name, err.text);
     } else if (until_ms < time_wall_ms()) {
-        warn(making, resource->name, "the OCSP response has expired");
+        warn(context_build, resource->name, "the OCSP response has expired");
     }
     buffer_deinit(&text);
 }
 
-static void warn_validity(const struct making *making, const struct resource *resource,
-                          X509 *leaf)
+static void warn_validity(const struct context_build *context_build,
+                          const struct resource *resource, X509 *leaf)
 {
     uint64_t from_ms, until_ms, now_ms = time_wall_ms();
 
     certificate_validity(leaf, &from_ms, &until_ms);
     if (until_ms < now_ms)
-        warn(making, resource->name, "it has expired");
+        warn(context_build, resource->name, "it has expired");
     else if (from_ms > now_ms)
-        warn(making, resource->name, "it is not valid yet");
+        warn(context_build, resource->name, "it is not valid yet");
 }
 
 /* Checks that the leaf covers all hosts of the Certificate. A node file could not be
@@ -245,11 +249,12 @@ static enum result check_hosts(const struct certificate_spec *spec,
     return GW_OK;
 }
 
-static enum result load_stored(struct making *making, struct slice name,
+static enum result load_stored(struct context_build *context_build, struct slice name,
                                struct loaded *loaded, const struct resource **ret,
                                struct error *err)
 {
-    const struct resource *resource = catalog_get(making->catalog, KIND_CERTIFICATE, name);
+    const struct resource *resource =
+        catalog_get(context_build->catalog, KIND_CERTIFICATE, name);
     struct buffer chain, key;
 
     if (resource == NULL)
@@ -259,11 +264,13 @@ static enum result load_stored(struct making *making, struct slice name,
     buffer_init(&chain, TLS_CONTEXTS_FILE_MAX);
     buffer_init(&key, TLS_CONTEXTS_FILE_MAX);
     buffer_init(&loaded->ocsp, 0);
-    if (read_blob(making, resource, "spec.chain", &spec->chain, &chain, err) != GW_OK ||
+    if (read_blob(context_build, resource, "spec.chain", &spec->chain, &chain, err) !=
+            GW_OK ||
         chain_from_pem(buffer_slice(&chain), &loaded->chain, err) != GW_OK ||
         check_hosts(spec, &loaded->chain, err) != GW_OK)
         error_wrap(err, "certificate '%.*s': chain", SLICE_ARG(name));
-    else if (read_blob(making, resource, "spec.key", &spec->key, &key, err) != GW_OK ||
+    else if (read_blob(context_build, resource, "spec.key", &spec->key, &key, err) !=
+                 GW_OK ||
              key_from_pem(buffer_slice(&key), &loaded->key, err) != GW_OK)
         error_wrap(err, "certificate '%.*s': key", SLICE_ARG(name));
     else if (!certificate_key_matches(loaded->chain.items[0], loaded->key))
@@ -272,36 +279,39 @@ static enum result load_stored(struct making *making, struct slice name,
             "certificate '%.*s': the key does not match the chain's first certificate",
             SLICE_ARG(name));
     else
-        load_ocsp(making, resource, loaded);
+        load_ocsp(context_build, resource, loaded);
     if (err->code == GW_OK)
-        warn_validity(making, resource, loaded->chain.items[0]);
+        warn_validity(context_build, resource, loaded->chain.items[0]);
     key_buffer_wipe(&key);
     buffer_deinit(&chain);
     *ret = resource;
     return err->code;
 }
 
-static enum result load_certificate(struct making *making, struct slice name,
+static enum result load_certificate(struct context_build *context_build, struct slice name,
                                     struct loaded *loaded, const struct resource **ret,
                                     struct error *err)
 {
-    const struct resource *resource = catalog_get(making->catalog, KIND_CERTIFICATE, name);
+    const struct resource *resource =
+        catalog_get(context_build->catalog, KIND_CERTIFICATE, name);
     const struct resource *ca_resource;
     struct loaded ca = {.key = NULL};
 
     if (resource == NULL || resource->certificate->internal == NULL)
-        return load_stored(making, name, loaded, ret, err);
+        return load_stored(context_build, name, loaded, ret, err);
     const uint64_t now_ms = time_wall_ms();
     const uint64_t renew_ms = now_ms + resource->certificate->internal->lifetime_ms / 3 * 2;
     *ret = resource;
-    if (load_stored(making, SLICE(INTERNAL_CA_NAME), &ca, &ca_resource, err) != GW_OK ||
+    if (load_stored(context_build, SLICE(INTERNAL_CA_NAME), &ca, &ca_resource, err) !=
+            GW_OK ||
         internal_ca_issue(&ca.chain, ca.key, resource->certificate, now_ms,
-                          making->maker->correction_ms, &loaded->chain, &loaded->key,
+                          context_build->maker->correction_ms, &loaded->chain, &loaded->key,
                           err) != GW_OK) {
         error_wrap(err, "issue certificate '%.*s'", SLICE_ARG(name));
-        making->issuance = issuance_retry();
-    } else if (making->issuance.renew_ms == 0 || renew_ms < making->issuance.renew_ms) {
-        making->issuance = (struct issuance){now_ms, renew_ms};
+        context_build->issuance = issuance_retry();
+    } else if (context_build->issuance.renew_ms == 0 ||
+               renew_ms < context_build->issuance.renew_ms) {
+        context_build->issuance = (struct issuance){now_ms, renew_ms};
     }
     loaded_deinit(&ca);
     return err->code;
@@ -309,17 +319,18 @@ static enum result load_certificate(struct making *making, struct slice name,
 
 /* --- listeners ------------------------------------------------------------ */
 
-static void note_revision(struct making *making, enum kind kind, struct slice name)
+static void note_revision(struct context_build *context_build, enum kind kind,
+                          struct slice name)
 {
-    const struct resource *resource = catalog_get(making->catalog, kind, name);
+    const struct resource *resource = catalog_get(context_build->catalog, kind, name);
 
-    buffer_printf(&making->basis, "%.*s/%llu;", SLICE_ARG(name),
+    buffer_printf(&context_build->basis, "%.*s/%llu;", SLICE_ARG(name),
                   (unsigned long long)(resource == NULL ? 0 : resource->mod_revision));
     if (resource != NULL && kind == KIND_CERTIFICATE &&
         resource->certificate->internal != NULL) {
         const struct resource *ca =
-            catalog_get(making->catalog, kind, SLICE(INTERNAL_CA_NAME));
-        buffer_printf(&making->basis, "%llu;",
+            catalog_get(context_build->catalog, kind, SLICE(INTERNAL_CA_NAME));
+        buffer_printf(&context_build->basis, "%llu;",
                       (unsigned long long)(ca == NULL ? 0 : ca->mod_revision));
     }
 }
@@ -344,7 +355,8 @@ static void set_tickets(const struct tls_maker *maker, struct tls_tickets *ticke
         tls_ticket_secret(&maker->keys.other, &tickets->secrets[tickets->count++]);
 }
 
-static enum result make_serve(struct making *making, const struct resource *listener,
+static enum result make_serve(struct context_build *context_build,
+                              const struct resource *listener,
                               struct tls_server **ret_serve, struct error *err)
 {
     const struct listener_tls *tls = listener->listener->tls;
@@ -368,8 +380,8 @@ static enum result make_serve(struct making *making, const struct resource *list
         result = error_set(err, GW_NO_MEMORY, "out of memory");
     for (size_t i = 0; result == GW_OK && i < count; i++) {
         const struct resource *resource;
-        result = load_certificate(making, tls->certificates.items[i], &loaded[i], &resource,
-                                  err);
+        result = load_certificate(context_build, tls->certificates.items[i], &loaded[i],
+                                  &resource, err);
         if (result != GW_OK)
             break;
         certificates[i] = (struct tls_server_certificate){
@@ -381,7 +393,7 @@ static enum result make_serve(struct making *making, const struct resource *list
             .ocsp = buffer_slice(&loaded[i].ocsp)};
     }
     if (result == GW_OK && tls->client_auth != CLIENT_AUTH_NONE) {
-        result = read_blob(making, listener, "spec.tls.clientCa", &tls->client_ca,
+        result = read_blob(context_build, listener, "spec.tls.clientCa", &tls->client_ca,
                            &client_ca, err);
         if (result != GW_OK)
             error_wrap(err, "clientCa");
@@ -389,7 +401,7 @@ static enum result make_serve(struct making *making, const struct resource *list
     }
     set_protocols(listener->listener, config.protocols);
     if (tls->tickets)
-        set_tickets(making->maker, &config.tickets);
+        set_tickets(context_build->maker, &config.tickets);
     if (result == GW_OK)
         result = tls_server_new(&config, ret_serve, err);
     for (size_t i = 0; loaded != NULL && i < count; i++)
@@ -404,50 +416,51 @@ static enum result serve(void *owner, const struct catalog *catalog,
                          const struct resource *listener, struct tls_server **ret_serve,
                          struct error *err)
 {
-    struct making making = {owner, catalog, "listener", listener->name};
+    struct context_build context_build = {owner, catalog, "listener", listener->name};
     struct tls_made *made = find_made(owner, false, listener->name);
     struct tls_server *fresh = NULL;
     enum result result = GW_OK;
 
-    buffer_init(&making.basis, 0);
-    buffer_init(&making.files, 0);
-    note_revision(&making, KIND_LISTENER, listener->name);
+    buffer_init(&context_build.basis, 0);
+    buffer_init(&context_build.files, 0);
+    note_revision(&context_build, KIND_LISTENER, listener->name);
     for (size_t i = 0; i < listener->listener->tls->certificates.count; i++)
-        note_revision(&making, KIND_CERTIFICATE,
+        note_revision(&context_build, KIND_CERTIFICATE,
                       listener->listener->tls->certificates.items[i]);
-    if (is_current(made, &making)) {
-        made->round = making.maker->round;
+    if (is_current(made, &context_build)) {
+        made->round = context_build.maker->round;
         *ret_serve = tls_server_ref(made->serve);
-    } else if ((result = make_serve(&making, listener, &fresh, err)) == GW_OK) {
+    } else if ((result = make_serve(&context_build, listener, &fresh, err)) == GW_OK) {
         *ret_serve = tls_server_ref(fresh);
-        keep_made(&making, false, fresh, NULL);
-    } else if (is_same_basis(made, &making) && made->serve != NULL) {
+        keep_made(&context_build, false, fresh, NULL);
+    } else if (is_same_basis(made, &context_build) && made->serve != NULL) {
         log_event(LOG_ERROR, "tls", "certificates stay as they were",
                   LOG_SLICE("listener", listener->name), LOG_STR("why", err->text),
                   LOG_MESSAGE("could not reload a listener's certificates; the previous "
                               "ones stay in use"));
-        made->round = making.maker->round;
+        made->round = context_build.maker->round;
         buffer_deinit(&made->files); /* so that a change of the files is detected */
-        made->files = making.files;
+        made->files = context_build.files;
         if (is_renewal_due(made))
             made->issuance = issuance_retry();
-        buffer_init(&making.files, 0);
+        buffer_init(&context_build.files, 0);
         *ret_serve = tls_server_ref(made->serve);
         result = GW_OK;
     } else {
-        keep_made(&making, false, NULL, NULL); /* only to watch its files */
+        keep_made(&context_build, false, NULL, NULL); /* only to watch its files */
         made = find_made(owner, false, listener->name);
         if (made != NULL)
             buffer_reset(&made->keys); /* never current */
     }
-    buffer_deinit(&making.basis);
-    buffer_deinit(&making.files);
+    buffer_deinit(&context_build.basis);
+    buffer_deinit(&context_build.files);
     return result;
 }
 
 /* --- services ------------------------------------------------------------- */
 
-static enum result make_dial(struct making *making, const struct resource *resource,
+static enum result make_dial(struct context_build *context_build,
+                             const struct resource *resource,
                              const struct service_spec *service,
                              struct tls_upstream **ret_dial, struct error *err)
 {
@@ -468,15 +481,15 @@ static enum result make_dial(struct making *making, const struct resource *resou
     if (service->protocol != SERVICE_H2)
         config.protocols[count++] = "http/1.1";
     if (tls->client_certificate.size > 0 &&
-        load_certificate(making, tls->client_certificate, &loaded, &certificate, err) ==
-            GW_OK) {
+        load_certificate(context_build, tls->client_certificate, &loaded, &certificate,
+                         err) == GW_OK) {
         config.chain = &loaded.chain;
         config.key = loaded.key;
         config.certificate = certificate->name;
     }
     if (err->code == GW_OK && tls->ca.form != BLOB_NONE) {
-        if (read_blob(making,
-                      is_own ? resource : catalog_any(making->catalog, KIND_CLUSTER),
+        if (read_blob(context_build,
+                      is_own ? resource : catalog_any(context_build->catalog, KIND_CLUSTER),
                       is_own ? "spec.tls.ca" : "spec.defaults.service.tls.ca", &tls->ca,
                       &ca, err) != GW_OK)
             error_wrap(err, "ca");
@@ -495,45 +508,45 @@ static enum result dial(void *owner, const struct catalog *catalog, struct slice
                         const struct service_spec *service, struct tls_upstream **ret_dial,
                         struct error *err)
 {
-    struct making making = {owner, catalog, "service", name};
+    struct context_build context_build = {owner, catalog, "service", name};
     const struct resource *resource = catalog_get(catalog, KIND_SERVICE, name);
     const struct resource *cluster = catalog_any(catalog, KIND_CLUSTER);
     struct tls_made *made = find_made(owner, true, name);
     struct tls_upstream *fresh = NULL;
     struct error why;
 
-    buffer_init(&making.basis, 0);
-    buffer_init(&making.files, 0);
-    note_revision(&making, KIND_SERVICE, name);
+    buffer_init(&context_build.basis, 0);
+    buffer_init(&context_build.files, 0);
+    note_revision(&context_build, KIND_SERVICE, name);
     if (cluster != NULL)
-        note_revision(&making, KIND_CLUSTER, cluster->name);
+        note_revision(&context_build, KIND_CLUSTER, cluster->name);
     if (service->tls->client_certificate.size > 0)
-        note_revision(&making, KIND_CERTIFICATE, service->tls->client_certificate);
-    if (!is_current(made, &making) || made->dial == NULL) {
-        if (make_dial(&making, resource, service, &fresh, &why) != GW_OK) {
+        note_revision(&context_build, KIND_CERTIFICATE, service->tls->client_certificate);
+    if (!is_current(made, &context_build) || made->dial == NULL) {
+        if (make_dial(&context_build, resource, service, &fresh, &why) != GW_OK) {
             log_event(
                 LOG_ERROR, "tls", "a service cannot be called", LOG_SLICE("service", name),
                 LOG_STR("why", why.text),
                 LOG_MESSAGE(
                     "could not load a service's TLS settings, so requests to it fail"));
-            if (is_same_basis(made, &making) && made->dial != NULL)
+            if (is_same_basis(made, &context_build) && made->dial != NULL)
                 fresh = tls_upstream_ref(made->dial);
             else
                 fresh = tls_upstream_new_failed(why.text);
         }
         if (fresh == NULL) {
-            buffer_deinit(&making.basis);
-            buffer_deinit(&making.files);
+            buffer_deinit(&context_build.basis);
+            buffer_deinit(&context_build.files);
             return error_set(err, GW_NO_MEMORY, "create the TLS context");
         }
         *ret_dial = tls_upstream_ref(fresh);
-        keep_made(&making, true, NULL, fresh);
+        keep_made(&context_build, true, NULL, fresh);
     } else {
-        made->round = making.maker->round;
+        made->round = context_build.maker->round;
         *ret_dial = tls_upstream_ref(made->dial);
     }
-    buffer_deinit(&making.basis);
-    buffer_deinit(&making.files);
+    buffer_deinit(&context_build.basis);
+    buffer_deinit(&context_build.files);
     return GW_OK;
 }
 

@@ -10,7 +10,7 @@
 #include "raft/fsm/command.h"
 
 #define TRY_MS 2000 /* between two attempts to restart the member */
-#define ROOM_MIN \
+#define RECOVERY_MIN_BYTES \
     (16ull << 20) /* without minFree: the space that the log needs to continue */
 
 bool disk_is_low(uint64_t free_bytes, uint64_t min_free, bool was_low)
@@ -44,7 +44,7 @@ static uint64_t successor_of(const struct control *control)
 
 /* Passes the disk's state and the successor to the member, which decides on the
  * transfer. */
-static void tell(struct control *control, uint64_t successor)
+static void notify_member(struct control *control, uint64_t successor)
 {
     disk_state(control)->successor = successor;
     if (control->member != NULL)
@@ -86,7 +86,7 @@ static bool disk_refuses(struct control *control, struct member_call *call)
         arena_deinit(&arena);
     }
     if (successor != disk_state(control)->successor)
-        tell(control, successor);
+        notify_member(control, successor);
     return mailbox_post(&control->mailbox, &call->head.mail);
 }
 
@@ -137,7 +137,7 @@ static void close_old(struct job *job)
 }
 
 /* Runs on the thread pool. The old member's store no longer writes. */
-static void prove(struct job *job)
+static void probe_write(struct job *job)
 {
     struct control *control = job->owner;
 
@@ -167,7 +167,7 @@ static void proved(struct job *job)
               LOG_MESSAGE("the disk has free space again, but a test write failed"));
 }
 
-static void come_back(struct control *control, uint64_t now_ms)
+static void recover_member(struct control *control, uint64_t now_ms)
 {
     struct disk *disk = disk_state(control);
 
@@ -176,7 +176,7 @@ static void come_back(struct control *control, uint64_t now_ms)
         return;
     if (control->member != NULL &&
         (control->view == NULL || control->view->halt_cause != GW_DISK_LOW ||
-         control->is_disk_low || disk->free_bytes < ROOM_MIN))
+         control->is_disk_low || disk->free_bytes < RECOVERY_MIN_BYTES))
         return;
     disk->tried_ms = now_ms;
     if (control->member == NULL) { /* the old member is already closed */
@@ -184,7 +184,7 @@ static void come_back(struct control *control, uint64_t now_ms)
         return;
     }
     disk->is_back_under_way = true;
-    job_start(&disk->job, control->loop, prove, proved, control);
+    job_start(&disk->job, control->loop, probe_write, proved, control);
 }
 
 static void disk_tick(struct control *control, uint64_t now_ms)
@@ -207,14 +207,14 @@ static void disk_tick(struct control *control, uint64_t now_ms)
                                         : "this node may lead"),
                   LOG_MESSAGE(is_low ? "free disk space is below store.minFree"
                                      : "the disk has enough free space again"));
-        tell(control, successor_of(control));
+        notify_member(control, successor_of(control));
         control_status_send(control);
     } else if (is_low) {
         uint64_t successor = successor_of(control);
         if (successor != disk->successor)
-            tell(control, successor);
+            notify_member(control, successor);
     }
-    come_back(control, now_ms);
+    recover_member(control, now_ms);
 }
 
 /* Waits until no job is in progress. Call it before the loop ends. */

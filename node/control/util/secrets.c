@@ -155,7 +155,8 @@ struct submission {
     bool is_private_key;
 };
 
-static void complain(const struct settling *settling, const char *path, const char *text)
+static void report_problem(const struct settling *settling, const char *path,
+                           const char *text)
 {
     char object[96];
 
@@ -238,9 +239,9 @@ static void store(const struct settling *settling, const char *path,
         else
             *blob = (struct blob){.form = BLOB_SEALED, .value = copy};
         if (copy.data == NULL)
-            complain(settling, path, "out of memory");
+            report_problem(settling, path, "out of memory");
     } else {
-        complain(settling, path, err.text);
+        report_problem(settling, path, err.text);
     }
     buffer_deinit(&text);
 }
@@ -259,7 +260,7 @@ static bool check_key(const struct settling *settling, const char *path, struct 
     chain_deinit(&chain);
     key_free(key);
     if (err.code != GW_OK)
-        complain(settling, path, err.text);
+        report_problem(settling, path, err.text);
     return err.code == GW_OK;
 }
 
@@ -279,7 +280,7 @@ static bool check_content(const struct settling *settling, const char *path,
         snprintf(text, sizeof text, "it is not %s", field->expected);
     else
         return true;
-    complain(settling, path, text);
+    report_problem(settling, path, text);
     return false;
 }
 
@@ -305,13 +306,13 @@ static void seal(const struct settling *settling, const char *path,
 
     keep_same(settling, path, given, blob, &is_kept);
     if (!is_kept && is_header && !given->is_stored && !is_header_value(given->plain))
-        complain(settling, path, SECRET_HEADER_EXPECTED);
+        report_problem(settling, path, SECRET_HEADER_EXPECTED);
     if (!is_kept)
         store(settling, path, given, blob);
     if (author->operator_name.size > 0 &&
         slice_equal(given->owner, author->operator_name) &&
         !table_put(&author->supplied, blob->value, author))
-        complain(settling, path, "out of memory");
+        report_problem(settling, path, "out of memory");
 }
 
 static void settle(void *context, const char *path, const struct field *field,
@@ -345,7 +346,7 @@ static void settle(void *context, const char *path, const struct field *field,
         /* An unchanged secret that no key decrypts does not block the rest of the
          * change. */
         if (!secrets_is_unchanged(settling->old, path, blob))
-            complain(settling, path, err.text);
+            report_problem(settling, path, err.text);
     } else if (check_content(settling, path, field, buffer_slice(&plain))) {
         struct submission given = {
             .plain = buffer_slice(&plain),

@@ -13,7 +13,7 @@ static struct slice read_label(struct slice labels, struct slice key, struct buf
     return buffer_slice(out);
 }
 
-static void see_answers(void *owner, const struct metric_reading *reading)
+static void visit_responses(void *owner, const struct metric_reading *reading)
 {
     struct reader *reader = owner;
     struct slice class = read_label(reading->labels, SLICE("code_class"), &reader->word);
@@ -29,7 +29,7 @@ static void see_answers(void *owner, const struct metric_reading *reading)
                     .buckets = reading->buckets});
 }
 
-static void see_attempts(void *owner, const struct metric_reading *reading)
+static void visit_attempts(void *owner, const struct metric_reading *reading)
 {
     struct reader *reader = owner;
     struct slice outcome = read_label(reading->labels, SLICE("outcome"), &reader->word);
@@ -44,7 +44,7 @@ static void see_attempts(void *owner, const struct metric_reading *reading)
                     .count = reading->value});
 }
 
-static void see_times(void *owner, const struct metric_reading *reading)
+static void visit_latencies(void *owner, const struct metric_reading *reading)
 {
     struct reader *reader = owner;
 
@@ -62,9 +62,9 @@ void traffic_read(struct metrics *metrics,
 
     buffer_init(&reader.name, 0);
     buffer_init(&reader.word, 0);
-    metrics_each(metrics, "gw_http_request_duration_seconds", see_answers, &reader);
-    metrics_each(metrics, "gw_upstream_requests_total", see_attempts, &reader);
-    metrics_each(metrics, "gw_upstream_request_duration_seconds", see_times, &reader);
+    metrics_each(metrics, "gw_http_request_duration_seconds", visit_responses, &reader);
+    metrics_each(metrics, "gw_upstream_requests_total", visit_attempts, &reader);
+    metrics_each(metrics, "gw_upstream_request_duration_seconds", visit_latencies, &reader);
     buffer_deinit(&reader.name);
     buffer_deinit(&reader.word);
 }
