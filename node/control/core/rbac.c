@@ -41,10 +41,10 @@ static const struct resource *find_token(const struct catalog *catalog, struct s
     SHA256((const unsigned char *)token.data, token.size, hash);
     catalog_each(catalog, KIND_ADMIN, resource)
     {
-        const struct admin_token *his = token_of(resource->admin, hash, wall_ms);
-        if (his != NULL) {
+        const struct admin_token *match = token_of(resource->admin, hash, wall_ms);
+        if (match != NULL) {
             found = resource;
-            *ret_token = his;
+            *ret_token = match;
         }
     }
     return found;
