@@ -1,5 +1,5 @@
-// An act: all workloads at once on the cluster, one nemesis at work, then calm,
-// last reads and the verdicts.
+// An act runs all workloads at once under one nemesis, then lets the cluster recover, makes
+// the final reads and checks the histories.
 package main
 
 import (

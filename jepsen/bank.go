@@ -1,7 +1,7 @@
-// Workload bank: transactions over several objects. Four accounts; a transfer
-// reads all, then changes two of them by one POST /v1/apply whose preconditions
-// name those two, and at times a third that it only rests on. A list shows all
-// four as of one moment: the sum never changes, and the whole is linearizable.
+// The bank workload tests multi-object transactions. A transfer reads all four accounts,
+// then changes two with one POST /v1/apply. Its preconditions name those two, and sometimes
+// a third that it only reads. A list returns all four at one instant. The sum must never
+// change, and the history must be linearizable.
 package main
 
 import (

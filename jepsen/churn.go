@@ -1,7 +1,7 @@
-// Workload churn: while the others run, leadership is transferred, a voter is
-// made a stand-by and back, and a node is removed and joins anew with an empty
-// directory. What was acknowledged must show: a removed id never comes back, a
-// joined node is a member, and in the end all agree who leads.
+// The churn workload changes membership while the others run: it transfers leadership,
+// demotes and promotes a voter, and removes a node and rejoins it with an empty directory.
+// Acknowledged changes must hold: a removed id never returns, a joined node is a member,
+// and in the end all nodes agree on the leader.
 package main
 
 import (

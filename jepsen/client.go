@@ -1,10 +1,10 @@
-// What a client does: one call to one node's admin API over HTTPS, with an
-// admin's certificate, and what its outcome means.
+// Sends one request to a node's admin API over HTTPS, with an admin certificate, and
+// classifies the outcome.
 //
-// The whole worth of a history rests on this reading. A write is *done* on 2xx,
-// *refused* on 404, 409 and 412, *failed* when the product says that it was
-// surely not done (503) or the connection was never made. Everything else is
-// *unknown*: it may have been done, be done later, or never.
+// Every history check depends on this classification. A write is *done* on 2xx, *refused*
+// on 404, 409 and 412, *failed* when the product says that it was surely not done (503) or
+// the connection was never made. Everything else is *unknown*: it may have been done, be
+// done later, or never.
 package main
 
 import (

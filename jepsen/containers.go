@@ -1,7 +1,7 @@
-// Nodes in containers. Each has a network namespace that outlives its gwd, held by a container
-// that does nothing, so that addresses and partitions stay when gwd is killed and started anew;
-// gwd and gwctl run in containers of their own inside of it, hardened as docker-compose.yml has
-// them. Disks are the lab's, seen under the same paths.
+// Runs nodes in containers. An idle container holds each node's network namespace, so that
+// addresses and partitions survive a restart of gwd. gwd and gwctl run in their own
+// containers in that namespace, hardened as in docker-compose.yml. The lab's disks are
+// mounted at the same paths.
 package main
 
 import (

@@ -1,8 +1,8 @@
-// What happened, as clients saw it.
+// The history of operations, as clients observed it.
 //
-// All workloads are written in one vocabulary: an operation reads or writes
-// *cells* of a group, a cell being one object with a value, and every change
-// having one revision. A register is a group of one cell, a bank one of four.
+// All workloads are written in one vocabulary: an operation reads or writes *cells* of a
+// group, a cell being one object with a value, and every change having one revision. A
+// register is a group of one cell, a bank one of four.
 package main
 
 import (

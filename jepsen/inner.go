@@ -1,4 +1,4 @@
-// The inner process: founds the cluster, goes through the nemeses, tells.
+// The inner process: creates the cluster, runs each nemesis, and reports the results.
 package main
 
 import (

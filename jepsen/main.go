@@ -1,15 +1,12 @@
-// Command jepsen runs real gwd processes in network namespaces, lets clients
-// work on them while something is broken on purpose, and checks what the
-// clients saw.
+// Command jepsen runs real gwd processes in network namespaces, lets clients work on them
+// while something is broken on purpose, and checks what the clients saw.
 //
-// One cluster serves a whole run. A run is a list of acts, one for each
-// nemesis; in an act all workloads run at once while that nemesis is at work.
-// So an act gives a cell for each workload: every pair is met, at the price
-// that a failed cell's act has to be read as a whole.
+// One cluster serves a whole run. A run is a list of acts, one for each nemesis; in an act
+// all workloads run at once while that nemesis is at work. So an act gives a cell for each
+// workload: every pair is covered, but a failed cell has to be debugged from the whole act.
 //
-// It runs twice: the outer process (outer.go) makes the lab and takes it down
-// again whatever happens; the inner one, started inside the lab's client host,
-// does the work.
+// It runs twice: the outer process (outer.go) makes the lab and takes it down again
+// whatever happens; the inner one, started inside the lab's client host, does the work.
 package main
 
 import (

@@ -1,5 +1,5 @@
-// What a group of cells may do, as a model for porcupine: a linearizable
-// register with compare-and-set over several cells at once.
+// The porcupine model of a group of cells: a linearizable register with compare-and-set
+// over several cells at once.
 package main
 
 import (

@@ -1,4 +1,4 @@
-// The checkers are checked: hand-made histories, good and bad.
+// Tests the checkers on fixed valid and invalid histories.
 package main
 
 import (

@@ -1,5 +1,5 @@
-// Nemeses: what is broken on purpose. Each breaks and mends in rounds, with a
-// calm in between; what it broke is whole again when it returns.
+// Nemeses inject faults. Each alternates between a fault and a quiet period, and repairs
+// everything before it returns.
 package main
 
 import (

@@ -1,4 +1,5 @@
-// Nemeses of the disk: full, failing, cut from power, restored, lying.
+// Disk nemeses: a full disk, I/O errors, power loss, a restored copy, and syncs that do not
+// persist.
 package main
 
 import (

@@ -1,4 +1,4 @@
-// Nemeses that end, stop or deceive processes.
+// Nemeses that kill, pause or mislead processes.
 package main
 
 import (

@@ -1,4 +1,4 @@
-// What the nodes say of themselves, over their status port and admin API.
+// Reads the nodes' own view of their state from the status port and the admin API.
 package main
 
 import (

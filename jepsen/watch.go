@@ -1,6 +1,6 @@
-// Workload watch: at every node one client follows all changes (GET /v1/watch,
-// server-sent events), comes back with Last-Event-ID when its stream ends, and
-// must be told of every revision once, in order, whole, with what was written.
+// The watch workload: one client per node follows all changes (GET /v1/watch, server-sent
+// events) and reconnects with Last-Event-ID when its stream ends. It must receive every
+// revision once, in order, complete, and with the written values.
 package main
 
 import (

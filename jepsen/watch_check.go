@@ -1,4 +1,4 @@
-// What a watch was told, against what clients were told.
+// Compares the events that a watch received with the responses that clients received.
 package main
 
 import (

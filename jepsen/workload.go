@@ -1,5 +1,5 @@
-// Workloads and their clients: each client is one goroutine bound to one node,
-// as its users are, so that both sides of every partition are asked.
+// Workloads and their clients. Each client is a goroutine bound to one node, so that both
+// sides of every partition get requests.
 package main
 
 import (

@@ -1,18 +1,22 @@
 #!/bin/bash
-# agree.sh: how soon after the second node has seen an upstream fail nobody calls it any more; `./run bench agree` calls it.
+# agree.sh: measures the time from the second node seeing an upstream fail until no node sends it
+# requests. Run by `./run bench agree`.
 #
 #     GW_BIN=DIR tests/bench/agree.sh
 #
-# Three nodes of one region, a few hundred calls a second at each: in the lab, each on a host of its own and the upstream on a
-# fourth; on loopback where there can be no lab. The upstream is killed GW_ROUNDS (25) times, each time from closed.
-# Counted from when the second node noted what it voted by (`gwctl explain breaker`: evidence) until
-#   decided   the leader stamped the entry (explain: since)
-#   everyone  the last node's workers keep their calls away by it (its log)
-# and `before` is how long the second took from the kill; `failed` are the requests, at all three, that met the dead upstream
-# until then. All clocks are this machine's, and no time is judged.
+# Three nodes of one region each get a few hundred requests per second. In the lab, each node and
+# the upstream has its own host; without a lab, all run on loopback. The upstream is killed
+# GW_ROUNDS (25) times, each time with the breaker closed. Times start when the second node
+# recorded the evidence for its vote (`gwctl explain breaker`: evidence):
+#   decided   until the leader stamped the entry (explain: since)
+#   everyone  until the last node's workers enforce it (its log)
+# `before` is the time from the kill to that evidence. `failed` counts the requests, on all nodes,
+# that went to the dead upstream until then. All times use this machine's clock, and none has a
+# limit.
 #
-# Then once more, with the default ramp and an upstream that counts who is there at once. It fails if that ever saw two
-# probes, or if the breaker opened a second time on any way back.
+# A last round uses the default ramp and an upstream that counts concurrent connections. The
+# benchmark fails if that upstream sees two probes at once, or if the breaker reopens during any
+# recovery.
 set -u
 here=$(cd "$(dirname "$0")" && pwd)
 export GW_BIN=${GW_BIN:?GW_BIN names the directory of gwd and gwctl} GW_ROOT=${here%/tests/bench}

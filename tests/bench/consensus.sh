@@ -1,23 +1,21 @@
 #!/bin/bash
-# consensus.sh: what agreement costs, beside etcd; `./run bench consensus` calls it.
+# consensus.sh: measures the cost of consensus, compared with etcd. Run by `./run bench consensus`.
 #
 #     GW_BIN=DIR tests/bench/consensus.sh [writes|inside|keys]…
 #
-# writes   three members each, on the same disk, of loopback; one client (writes.c) puts one value of 100 bytes (etcd's
-#          JSON gateway) or one Policy whose spec has 100 bytes (our admin API) at a time, over keep-alive connections
-#          to the leader: plain HTTP to both, over TCP to etcd, over the UNIX socket to us. 1,000 keys. Writes a second
-#          and latency at 1, 16 and 256 connections: the median over rounds, and rounds of both alternate, so that
-#          what else the machine does falls on both.
+#   writes   Three members each, on loopback and the same disk. One client (writes.c) writes 1,000 keys: a 100-byte value
+#            (etcd's JSON gateway, over TCP) or a Policy with a 100-byte spec (our admin API, over the UNIX socket). It
+#            uses plain HTTP keep-alive connections to the leader. Reports the median writes per second and latency at
+#            1, 16 and 256 connections. Rounds alternate, so that background load affects both systems.
+#   inside   Ours without HTTP, TLS and admin API validation: three replicas in one process (inside.c), each with its
+#            own store and flushes.
+#   keys     Writes 100,000 keys one by one over 256 connections. Reports memory, disk usage, a dump, and the time from
+#            a follower's restart after kill -9 until it serves local reads. Our snapshot is compact; etcd's is a copy
+#            of its file.
 #
-# inside   ours without HTTP, TLS and the checks of the admin API: three replicas in one process (inside.c), each with its
-#          store and its flushes.
-# keys     100,000 keys put one by one at 256 connections; then memory, what is on the disk, a dump, and how long a
-#          follower takes from its start after kill -9 until it answers reads by itself. Our snapshot is compact, etcd's is a
-#          copy of its file.
-#
-# Both run as they come: every write is on the disks of a majority before it is answered. Figures are printed, nothing
-# is judged. GW_ROUNDS (5) and GW_SECONDS (3) say how long, GW_KEYS (100000) how many. Under 5 minutes on two cores. Ends
-# with lines `RATIO WORKLOAD etcd X.XX`.
+# Both use their defaults: a write is on a majority's disks before it is acknowledged. No figure
+# has a limit. GW_ROUNDS (5) and GW_SECONDS (3) set the duration, and GW_KEYS (100000) the number
+# of keys. It takes under 5 minutes on two cores, and ends with lines `RATIO WORKLOAD etcd X.XX`.
 set -u
 here=$(cd "$(dirname "$0")" && pwd)
 GW_BIN=${GW_BIN:?GW_BIN names the directory of gwd and gwctl}

@@ -1,13 +1,14 @@
 #!/bin/bash
-# flood.sh: what good clients notice of an attack; `./run bench flood` calls it.
+# flood.sh: measures the effect of an attack on legitimate clients. Run by `./run bench flood`.
 #
 #     GW_BIN=DIR tests/bench/flood.sh
 #
-# One node as it comes, with a rate limit of 20/s for each client. In each round good clients call it alone, and then
-# among GW_SLOW (20000) connections whose heads never end, from 20 addresses, and 100 addresses that ask as fast as they
-# get answers, up to 100 times a second each. GW_ROUNDS (5) rounds of GW_SECONDS (12) each way, so that all heads
-# run out and come again within each. Printed are the share of good requests that were answered, their p99 beside
-# that of the calm, and memory. Nothing is judged.
+# One node has default settings and a rate limit of 20/s per client. In each round, legitimate
+# clients run first alone and then during an attack: GW_SLOW (20000) connections with endless
+# request heads from 20 addresses, and 100 addresses that each send up to 100 requests per second.
+# There are GW_ROUNDS (5) rounds of GW_SECONDS (12) per phase, so that all heads time out and
+# reconnect in each. It prints the share of legitimate requests served, their p99 latency in both
+# phases, and memory use. No figure has a limit.
 set -u
 here=$(cd "$(dirname "$0")" && pwd)
 export GW_BIN=${GW_BIN:?GW_BIN names the directory of gwd and gwctl} GW_ROOT=${here%/tests/bench}

@@ -1,10 +1,10 @@
-/* What a keep-alive HTTP/1.1 proxy over plain sockets cannot go below: the floor that
- * benchmarks compare with. No product: it knows no routes, headers, chunks or timeouts.
+/* A minimal keep-alive HTTP/1.1 proxy, which benchmarks use as the lower bound on cost.
+ * It has no routes, headers, chunks or timeouts.
  *
  *     floor PORT UPSTREAM_PORT [CERTIFICATE KEY]
  *
- * One thread, epoll edge-triggered, each descriptor registered once, one static buffer; a
- * small request costs recv, send, recv, send. With a certificate clients speak TLS. It
+ * One thread, epoll edge-triggered, each descriptor registered once, one static buffer;
+ * a small request costs recv, send, recv, send. With a certificate clients speak TLS. It
  * looks for the end of a head and Content-Length only. */
 #include "tests/bench/sockets.h"
 

@@ -1,9 +1,9 @@
-/* New TLS connections, one GET on each, as fast as they go.
+/* Opens TLS connections as fast as possible, with one GET on each.
  *
  *     handshakes PORT SECONDS THREADS [resume]
  *
- * With `resume` a thread presents the session of its last connection. Prints
- * "result DONE RESUMED ERRORS SECONDS P50 P99", times in microseconds. */
+ * With `resume` a thread presents the session of its last connection. Prints "result
+ * DONE RESUMED ERRORS SECONDS P50 P99", times in microseconds. */
 #include "tests/bench/sockets.h"
 
 #include <openssl/ssl.h>

@@ -1,4 +1,4 @@
-/* Connections that do nothing, to see what each costs a proxy.
+/* Holds idle connections, to measure what each costs a proxy.
  *
  *     idle PORT COUNT SECONDS [tls]
  *

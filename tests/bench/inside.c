@@ -1,12 +1,12 @@
-/* Agreement without HTTP, TLS or sockets: three replicas in one process, each with its
- * store thread on LMDB in a directory of its own. One thread drives the three of them and
- * hands their messages over.
+/* Benchmarks consensus without HTTP, TLS or sockets: three replicas in one process, each
+ * with its store thread on LMDB in a directory of its own. One thread drives the three
+ * of them and hands their messages over.
  *
  *   inside DIR CONCURRENCY SECONDS
  *
- * CONCURRENCY proposals are under way at the leader, each one value of 100 bytes under one
- * of 1,000 keys. Prints one line of JSON, as writes.c does. What it leaves out against a
- * cluster of nodes is JSON, checks of the configuration, TLS and what other threads do. */
+ * CONCURRENCY proposals are under way at the leader, each one value of 100 bytes under
+ * one of 1,000 keys. Prints one line of JSON, as writes.c does. Unlike a real cluster it
+ * has no JSON, configuration validation, TLS or work in other threads. */
 #include "base/rng.h"
 #include "base/time.h"
 #include "raft/fsm/command.h"

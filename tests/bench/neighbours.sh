@@ -1,12 +1,13 @@
 #!/bin/bash
-# neighbours.sh: what one service takes from another when it is dead, slow or silent; `./run bench neighbours` calls it.
+# neighbours.sh: measures how a dead, slow or silent service affects another service. Run by `./run
+# bench neighbours`.
 #
 #     GW_BIN=DIR tests/bench/neighbours.sh
 #
-# One node with two services, each called over connections of its own. In each round the other one is well, dead (nobody
-# listens), slow (answers after 2 s) and silent (never answers), in turning order, GW_SECONDS (4) each; GW_ROUNDS (9)
-# rounds. Printed is the p99 of the one that is always well, and its difference from when both are, within the same round.
-# Nothing is judged.
+# One node has two services, each with its own client connections. In each of GW_ROUNDS (9) rounds,
+# the second service is healthy, dead (not listening), slow (responds after 2 s) and silent (never
+# responds), in rotating order, for GW_SECONDS (4) each. It prints the first service's p99 latency,
+# and the difference from the same round's phase in which both are healthy. No figure has a limit.
 set -u
 here=$(cd "$(dirname "$0")" && pwd)
 export GW_BIN=${GW_BIN:?GW_BIN names the directory of gwd and gwctl} GW_ROOT=${here%/tests/bench}

@@ -1,11 +1,11 @@
-/* What stands behind the proxies in a benchmark: an HTTP/1.1 origin that costs as
- * little as one can, so that the load's core has time for the load.
+/* The upstream for benchmarks: a minimal HTTP/1.1 server that leaves most of its core to
+ * the load generator.
  *
  *     origin PORT [PORTS [SIZE [NAME]]]
  *
- * Listens on PORTS ports from PORT on and answers everything with 200 and SIZE
- * bytes (1024); `size=N` in the target says another size. Takes bodies with a length
- * and in chunks, and says NAME in `x-origin`. Answers are made once per size. */
+ * Listens on PORTS ports from PORT on and answers everything with 200 and SIZE bytes
+ * (1024); `size=N` in the target overrides the size. Takes bodies with a length and in
+ * chunks, and returns NAME in `x-origin`. Responses are built once per size. */
 #include "tests/bench/sockets.h"
 
 #include <errno.h>

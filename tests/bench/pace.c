@@ -1,11 +1,11 @@
-/* Requests at a fixed rate, so that proxies of different speed can be compared by
- * how long an answer takes.
+/* Sends requests at a fixed rate, to compare the latency of proxies with different
+ * throughput.
  *
  *     pace PORT RATE SECONDS CONNECTIONS
  *
- * A request is due at its time whatever became of those before it: one that finds all
- * connections taken waits, and its time counts from when it was due. Prints
- * "result DONE ERRORS P50 P90 P99 P999 MAX", times in microseconds. */
+ * A request is due on schedule regardless of earlier requests: one that finds all
+ * connections taken waits, and its time counts from when it was due. Prints "result DONE
+ * ERRORS P50 P90 P99 P999 MAX", times in microseconds. */
 #include "tests/bench/sockets.h"
 
 #include <errno.h>

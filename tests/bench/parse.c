@@ -1,9 +1,8 @@
-/* How long the parser takes for a GET of a browser, 10 headers, about 600
- * bytes: the median of rounds, in nanoseconds of processor time a head. By hand:
+/* Measures the parser on a browser's GET (10 headers, about 600 bytes). Prints the
+ * median CPU time per head in nanoseconds. Build it manually:
  *
  *     cc -O2 -D_GNU_SOURCE -I. tests/bench/parse.c http/[a-z]*.c base/[a-z]*.c -lxxhash -o
- * /tmp/parse
- */
+ * /tmp/parse */
 #include "http/h1_parse.h"
 #include "http/uri.h"
 #include "http/uri_path.h"

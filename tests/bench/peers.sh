@@ -1,15 +1,16 @@
 # shellcheck shell=bash
-# Sourced by tests/bench/proxy.sh: the proxies that stand beside ours, each with one worker and a configuration to the
-# same effect.
+# Sourced by tests/bench/proxy.sh: the proxies that ours is compared with, each with one worker and
+# an equivalent configuration.
 #
 #   NAME_write MODE DIR PORT    writes the configuration of nginx, haproxy, h2o into DIR: plain HTTP on PORT, TLS on PORT + 1
-#   NAME_run DIR PORT           becomes the proxy, in the foreground
-#   NAME_reload DIR PID         makes the running one take what was written again
+#   NAME_run DIR PORT           execs the proxy in the foreground
+#   NAME_reload DIR PID         reloads the running proxy's configuration
 #
-# MODE: `base` (all to the first backend, /canary to backend $canary), `routes` (the file $routes: host, prefix, backend),
-# `guard` (an API key, $api_key, and a rate for it that never holds anybody back),
-# `policy` (a rate limit per client that never holds anybody back, a header more each way, an access log), `ha` (three
-# servers, ejected when they fail, with retries). Backends are the ports from $origin on; `ha` has the list $ha.
+# MODE: `base` (all to the first backend, /canary to backend $canary), `routes` (the file $routes:
+# host, prefix, backend), `guard` (an API key, $api_key, and a rate for it that is never reached),
+# `policy` (a rate limit per client that is never reached, one added header in each direction, an
+# access log), `ha` (three servers, ejected when they fail, with retries). Backends are the ports
+# from $origin on; `ha` has the list $ha.
 
 nginx_write() {
     local mode=$1 dir=$2 port=$3 i

@@ -1,32 +1,34 @@
 #!/bin/bash
-# proxy.sh: what a request costs, beside nginx, HAProxy, h2o and a floor; `./run bench W1…` calls it.
+# proxy.sh: measures the cost of a request, compared with nginx, HAProxy, h2o and a minimal proxy;
+# `./run bench W1…` calls it.
 #
 #     GW_BIN=DIR tests/bench/proxy.sh WORKLOAD…
 #
-#   W1        HTTP/1.1, keep-alive, an answer of 1 KB, 64 connections
-#   W2, W3    an answer of 100 KB · POST with a body of 10 KB
+#   W1        HTTP/1.1, keep-alive, a 1 KB response, 64 connections
+#   W2, W3    a 100 KB response · POST with a body of 10 KB
 #   W4        W1 over TLS (ECDSA P-256)
 #   W5, W5r   a new TLS connection for one GET · the same with resumption
 #   W6        1,000 routes (100 hosts, 10 prefixes each), and ours with 100,000; ours also beside its own W1
 #   W7        HTTP/2 over TLS, 8 connections of 32 streams, HTTP/1.1 upstream
 #   W8, W8t   10,000 idle connections, plain and TLS: memory of each
 #   W9        W1 with a rate limit per client, a header more each way, an access log; ours also beside its own W1
-#   policies  W1 with an API key, who may, and a rate that the cluster shares; ours also beside its own W1
+#   policies  W1 with an API key, authorization, and a rate that the cluster shares; ours also beside its own W1
 #   observe   W1 of ours with an access log, 5 % of requests traced and metrics read, and without
 #   W10       two changes of the configuration under load: failed requests, p99 beside that of a quiet run
 #   W11       one of three backends is killed (-9) under load: errors that clients see
 #   latency   W1 at one rate for all, 0.6 of what the slowest takes: the quartiles of p50 and p99 over rounds
 #   workers   W1 of ours with two workers and with one, on all processors
 #
-# Every proxy has one worker (ours: gwd, a cluster of one, see sut.sh) on PROXY_CPU (0); the load and its origin are on
-# LOAD_CPU (1). Rounds rotate, so that what else the machine does falls on all alike. The cost is processor time of all
-# threads of a proxy, by the scheduler's account. `floor` relays with four system calls a request and no features.
-# Proxies that are not installed are left out by name, workloads that need what `apply` refuses are skipped by name.
-# Nothing is judged. GW_ROUNDS (5; W10: 7) and GW_SECONDS (2) say how long, GW_PEERS ("floor nginx haproxy h2o") beside whom,
-# GW_IDLE (10000) how many connections in W8, GW_ROUTES (100000) how many routes in W6.
-# GW_BEFORE names the directory of another build of gwd and gwctl, which then takes part as `before`.
-# Ends with lines `RATIO WORKLOAD PEER X.XX`: ours divided by theirs, the median of the rounds' own ratios.
-# All is on loopback, on ports above 18100, and ended by pid.
+# Every proxy has one worker (ours: gwd, a cluster of one, see sut.sh) on PROXY_CPU (0); the load
+# and its origin are on LOAD_CPU (1). Rounds rotate, so that background load affects all equally.
+# The cost is processor time of all threads of a proxy, by the scheduler's account. `floor` relays
+# with four system calls a request and no features. Proxies that are not installed are left out by
+# name, workloads that need what `apply` refuses are skipped by name. No figure has a limit.
+# GW_ROUNDS (5; W10: 7) and GW_SECONDS (2) set the duration, GW_PEERS ("floor nginx haproxy h2o")
+# the other proxies, GW_IDLE (10000) the connections in W8, GW_ROUTES (100000) the routes in W6.
+# GW_BEFORE names the directory of another build of gwd and gwctl, which then takes part as
+# `before`. Ends with lines `RATIO WORKLOAD PEER X.XX`: ours divided by theirs, the median of the
+# rounds' own ratios. All is on loopback, on ports above 18100, and ended by pid.
 set -u
 here=$(cd "$(dirname "$0")" && pwd)
 export GW_BIN=${GW_BIN:?GW_BIN names the directory of gwd and gwctl}

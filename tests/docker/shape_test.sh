@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# The shape of a cluster of containers: a node cut off from its peers, a fourth node, a node whose volume is lost, and
-# the founder's.
+# Membership changes in a container cluster: a partitioned node, a fourth node, and the loss of a
+# node's volume, including the founder's.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 . "$GW_ROOT/tests/docker/cluster.sh"

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Where calls may come from: prefixes, and a list of a hundred thousand of them from a file.
+# Client address rules: allowed and denied prefixes, and a list of 100,000 prefixes read from a
+# file.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 cluster_open

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Who may use the admin API, and for what: roles, kinds, addresses; tokens that are rotated and revoked; and what comes of
-# those who try to get around it.
+# Admin API authorization by role, kind and address; token rotation and revocation; attempts to
+# bypass the rules.
 # quick: admin API roles.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"

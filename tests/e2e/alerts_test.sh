@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
-# Each alert fires when its trouble is made, and only then. A live Prometheus reads three nodes by the rules as they are
-# shipped, but for their times. Troubles come one by one, and after each, what has fired since it was calm is what was made.
+# Each alert fires when its failure is injected, and only then. A real Prometheus scrapes three
+# nodes with the shipped rules, changed only in their durations. Failures are injected one at a
+# time, and after each the test compares the alerts that have fired with the expected ones.
 # long: it waits for Prometheus.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# One node alone, its peers gone, serves its last configuration; writes are refused; peers come back.
+# A node that has lost its peers serves its last configuration and rejects writes until the peers
+# return.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 cluster_open

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# One object changed where it is: set, patch, edit, with the flags of apply.
+# Changing one object in place with set, patch and edit, using the flags of apply.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 cluster_open

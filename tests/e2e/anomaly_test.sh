@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
-# Routes learn what is usual; then each is flooded by a client of its own. That is an event, and on the word of two nodes
-# 429 or a ban, as the route says.
+# Anomaly detection: routes learn a traffic baseline, then a different client floods each one. A
+# flood raises an event. Once two nodes report it, the client gets 429 or a ban, as the route
+# specifies.
 # long: it waits for steps of five seconds, with few calls
 # threads: workers count clients together, and control takes the counts.
 . "$GW_ROOT/tests/lib/tap.sh"

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# A change applied at a follower is served by all three nodes; the same change again is none.
+# A change applied at a follower is served by all three nodes. Applying it again changes nothing.
 # threads: snapshots that change under load.
 # quick: configuration changes.
 . "$GW_ROOT/tests/lib/tap.sh"

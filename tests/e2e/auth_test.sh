@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Who calls, and whether he may: API keys that overlap and are revoked, groups, rules, a dry run; and no key is to be
-# found in what the node keeps.
+# Authentication and authorization: overlapping and revoked API keys, groups, rules and a dry run.
+# No key appears in the data that the node stores.
 # threads: what workers read of Consumers changes under them.
 # quick: API keys and authorization.
 . "$GW_ROOT/tests/lib/tap.sh"

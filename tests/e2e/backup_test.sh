@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Backups by the clock: written whole, as many as asked for, told when they fail, and as good as snapshots by hand.
+# Scheduled backups: each is written completely, the configured number is kept, failures are
+# reported, and a backup is as usable as a manual snapshot.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 cluster_open

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Bad input: every error with its place and a suggestion, and nothing is applied.
+# Invalid input: every error is reported with its position and a suggestion, and nothing is
+# applied.
 # quick: validation.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"

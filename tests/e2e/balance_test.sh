@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Who gets a call and what a route does when nobody can, from YAML to the wire: keys, cookies, canaries, bulkheads,
-# a service that is gone, a route that is closed, copies, other origins.
+# Load balancing and fallbacks, from YAML to the wire: hash keys, cookies, canaries, bulkheads, an
+# unavailable service, a closed route, mirroring and CORS.
 # threads: workers and the board.
 # quick: load balancing.
 . "$GW_ROOT/tests/lib/tap.sh"

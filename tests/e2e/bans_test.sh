@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
-# Who guesses keys is shut out: at one node at once, everywhere on the word of two. Others are unharmed, neverBan wins,
-# an operator lifts it; and it outlives a restart.
+# A client that guesses keys is banned: immediately on one node, and on all nodes once two report
+# it. Other clients are unaffected, neverBan takes precedence, an operator can lift a ban, and a
+# ban survives a restart.
 # threads: workers count failures together, and take who is banned from control.
 # quick: bans.
 . "$GW_ROOT/tests/lib/tap.sh"

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
-# Three nodes of one region agree on an upstream: it dies and nobody calls it, it comes back and traffic does so by steps.
-# One node that is cut off from it, or one client whose requests all fail, closes it for nobody else.
+# Three nodes of one region agree on an upstream's breaker. When the upstream dies it gets no
+# requests, and when it returns its traffic ramps up in steps. Neither one node that cannot reach
+# it nor one client whose requests all fail opens the breaker for the others.
 # threads: health, workers and the board.
 # long: it waits for breakers to open and close.
 # quick: circuit breakers and health checks.

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# An upstream can do half of what it could, and gets more than that: the gateway keeps it at work without burying it, gives
-# what there is to the requests that matter, and does not ask again for what was refused. And a service that is slow or
-# dead takes nothing from its neighbour.
+# An upstream loses half of its capacity and is offered more than it can serve. The gateway keeps
+# it busy without overloading it, prefers high-priority requests, and does not retry rejected ones.
+# A slow or dead service does not affect another service.
 # release only: it is about how much is served in a second.
 # alone: it measures throughput.
 . "$GW_ROOT/tests/lib/tap.sh"

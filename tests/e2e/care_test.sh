@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Looking after two nodes in two regions: what is ordered of one node alone, with a quorum and without; what the doctor finds.
+# Operating two nodes in two regions: commands addressed to a single node, with and without a
+# quorum, and the findings of doctor.
 # long: it waits for clients to stay away.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Certificates of listeners: given by file, sealed on their way, served by name, changed under connections, nowhere in clear.
+# Listener certificates are loaded from files, sealed in transit, selected by SNI and replaced
+# while connections are open. Their keys never appear in plain text.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 . "$GW_ROOT/tests/lib/certs.sh"

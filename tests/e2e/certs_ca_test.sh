@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Another authority takes the place of the cluster's, under traffic, over a change of leader, and not past a node that is down.
+# Rotation of the cluster's CA: under traffic and across a leader change. The rotation waits for a
+# node that is down.
 # long: it waits for each step of the rotation.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"

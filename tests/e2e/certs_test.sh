@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# The cluster's own certificates are renewed under traffic: nobody restarts, nobody elects, no request is lost.
+# The cluster's own certificates are renewed under traffic, with no restart, no election and no
+# lost request.
 # long: it waits for certificates to expire.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# The clients that people have, through a gateway, with TLS and without: curl, nghttp, wrk, h2load, and the libraries of
-# gRPC and WebSocket.
+# Common clients through a gateway, with and without TLS: curl, nghttp, wrk, h2load, and gRPC and
+# WebSocket libraries.
 # threads: many clients at once.
 # long: it runs many clients.
 . "$GW_ROOT/tests/lib/tap.sh"

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# What is wrong with a data directory, a port or the settings is one clear line and an exit code; nothing is damaged.
+# A problem with the data directory, a port or the settings produces one clear line and an exit
+# code, and damages nothing.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 cluster_open

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Slow clients want three times the descriptors that the nodes may have. New clients are served all the same, the cluster
-# takes writes, and no upstream is blamed.
+# Slow clients try to use three times the nodes' file descriptor limit. New clients are still
+# served, the cluster accepts writes, and no failure is attributed to an upstream.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 cluster_open

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# The leader's disk runs low, then full: it hands over, then halts, and serves; with room again it is back by itself.
+# The leader's disk runs low, then fills up. The node transfers leadership, then halts its member,
+# and keeps serving. It recovers by itself once there is free space.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 cluster_open

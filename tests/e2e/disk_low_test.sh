@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# A node alone with a low disk: it serves, answers reads, refuses writes and says what to do; a start needs no room.
+# A single node with little disk space serves traffic and reads, and rejects writes with advice. It
+# can start without free space.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 cluster_open

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# The leader's disk stops to answer, without an error: it hands over, and serves on; with its disk back it follows.
+# The leader's disk stalls without an error. The node transfers leadership and keeps serving, and
+# becomes a follower when the disk recovers.
 # release only: a sanitizer does not work under strace.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"

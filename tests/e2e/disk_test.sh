@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# The disk under the leader fails: that member halts and hands its office on, its proxy goes on, and so does the cluster.
+# The leader's disk fails. That member halts and gives up leadership. Its proxy and the cluster
+# keep working.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 cluster_open

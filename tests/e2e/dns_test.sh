@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Endpoints by DNS: they come, go and move without a failed request, a name server that fails changes nothing, a node
-# that starts asks first, and a quiet cluster has nothing to say.
+# DNS discovery: endpoints are added, removed and moved without a failed request, a failing name
+# server changes nothing, a starting node resolves first, and an idle cluster writes nothing.
 # threads: names looked up beside calls.
 # quick: endpoints by DNS.
 . "$GW_ROOT/tests/lib/tap.sh"

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# TERM drains: no request fails until the node closes, leadership is handed over. HUP reads the settings again.
+# SIGTERM drains a node: no request fails before it closes, and leadership is transferred. SIGHUP
+# reloads the settings.
 # threads: workers that end.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Drills in three regions of three nodes: every link and every endpoint that one names is broken, and mended with its end.
+# Drills in three regions of three nodes: every link and endpoint that a drill names is broken, and
+# is restored when the drill ends.
 # alone: nine nodes, and a drill ends itself where a voter is silent for seconds.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Drills: each kind breaks what it says, takes it back by itself, and its report agrees with clients who were there.
+# Each kind of drill injects the fault that it describes and removes it by itself. Its report
+# matches what clients saw.
 # long: it runs every kind of drill.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# A follower needs the whole state, and its disk has no room for it: it says so, serves what it had, and goes on with room.
+# A follower needs a full state dump that does not fit on its disk. It reports this, serves its old
+# configuration, and catches up once there is space.
 # alone: it writes as much as one machine can.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Several endpoints: one that takes a question and never answers costs its share of the time, not all of it, and what
-# it may have taken is done once.
+# gwctl with several endpoints: one that accepts a request and never responds uses only its share
+# of the timeout, and a write that it may have accepted is applied once.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 cluster_open

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# What happened in the cluster, as any node tells it: who joined and leads, what was applied, where traffic went.
+# Every node reports the cluster's events: joins, leader changes, applied changes and traffic
+# shifts.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 cluster_open

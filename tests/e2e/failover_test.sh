@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
-# Time of agreement: a dead leader is replaced soon, a living one is left alone, one that is cut off falls silent.
-# GW_IDLE_SECONDS, GW_LOAD_SECONDS, GW_FAILOVERS make the run longer.
+# Failover timing: a dead leader is replaced quickly, a healthy one is not replaced, and a
+# partitioned one stops responding. GW_IDLE_SECONDS, GW_LOAD_SECONDS and GW_FAILOVERS make the run
+# longer.
 # alone: it measures election times.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"

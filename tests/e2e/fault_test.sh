@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Fault points: a leader cut off from its peers, a store that is slow, an upstream that never answers; each ends by
-# itself, on the node's own clock, and nothing is armed that was there before a start.
+# Fault points: a leader cut off from its peers, a slow store, and an upstream that never responds.
+# Each fault expires by the node's own clock, and no fault from before a start is armed.
 # threads: links that break.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"

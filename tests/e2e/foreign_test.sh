@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Two clusters under one authority: a certificate that is valid, and of the other cluster, opens nothing.
+# Two clusters share one CA. A valid certificate of one cluster gives no access to the other.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 cluster_open

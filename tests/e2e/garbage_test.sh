@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Rude visitors at the peer port: their links are closed and counted, and nothing else happens.
+# Malformed traffic on the peer port: the connections are closed and counted, with no other effect.
 # alone: an election for want of a core would look like one that garbage caused.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# gwctl as scripts meet it: JSON shapes, other outputs, exit codes, next steps, TLS with a context.
+# gwctl as scripts use it: JSON shapes, other output formats, exit codes, suggested next steps, and
+# TLS with a context.
 # quick: the command line.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"

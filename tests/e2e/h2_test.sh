@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# HTTP/2 towards clients: by prior knowledge, beside HTTP/1.1 on one address, and by TLS; with the clients that people
-# have.
+# Downstream HTTP/2 with common clients: by prior knowledge, beside HTTP/1.1 on one address, and
+# over TLS.
 # threads: streams of many clients.
 # quick: HTTP/2.
 . "$GW_ROOT/tests/lib/tap.sh"

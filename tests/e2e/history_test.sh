@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# What was, when, by whom and why: history, get --revision, and rollback, which makes it the present again.
+# Change history (what, when, who and why), get --revision, and rollback to an earlier revision.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 cluster_open

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# A healthy cluster that nobody asks for anything writes nothing for a minute, though its nodes hear each other, check an
-# upstream and prove that they are the same.
+# An idle, healthy cluster writes nothing for a minute, although its nodes exchange heartbeats,
+# health-check an upstream and compare their states.
 # long: it only waits.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"

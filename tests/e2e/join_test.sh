@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Who may join: tokens used up, expired, altered, revoked or of another cluster; roles; regions; members.
+# Joining a cluster: tokens that are used up, expired, altered, revoked or from another cluster;
+# roles; regions; members.
 # threads: links that come up.
 # quick: membership.
 . "$GW_ROOT/tests/lib/tap.sh"

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Tokens: an issuer's are believed, forged ones are not; claims reach the upstream, and nobody else can send them.
+# JWT authentication: an issuer's tokens are accepted and forged ones are rejected. Claims reach
+# the upstream, and a client cannot spoof them.
 # threads: workers share an issuer's keys, which change under them.
 # quick: tokens.
 . "$GW_ROOT/tests/lib/tap.sh"

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# The cluster key is rotated: on every node, in nothing in clear, over a change of leader, and not past a node that is down.
+# Rotation of the cluster key: it reaches every node, never appears in plain text, survives a
+# leader change, and waits for a node that is down.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 cluster_open

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# The cluster key is saved under a passphrase, and put back: into a directory that lost it, and into a restored cluster.
+# The cluster key is saved under a passphrase, then restored into a data directory that lost it and
+# into a restored cluster.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 cluster_open

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# All three are killed at once, ten times, while writes go on: what was acknowledged is there.
+# All three nodes are killed at once during writes, ten times. No acknowledged write is lost.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 cluster_open

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# The only voter of two nodes is removed by force: the cluster outlives it, or it is refused, and never is nobody left.
+# Forced removal of the only voter in a two-node cluster either leaves a working cluster or is
+# rejected. It never leaves the cluster without a voter.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 cluster_open

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# A follower that missed 100,000 objects gets the whole state by pieces, while nobody asks for an election.
+# A follower that missed 100,000 objects receives the whole state in pieces, and no node starts an
+# election.
 # alone: it writes as much as one machine can.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# The leader is killed under load at the other two: their clients notice nothing, and the cluster goes on.
+# The leader is killed while the other two nodes are under load. Their clients see no failure, and
+# the cluster keeps working.
 # threads: elections under load.
 # quick: leader failover.
 . "$GW_ROOT/tests/lib/tap.sh"

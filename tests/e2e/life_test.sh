@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# A node's life without a failed request: reloads, upgrades by handing its sockets over, workers that come and go,
-# Listeners that come and go; and an upgrade that fails, which costs nothing.
+# No request fails during reloads, upgrades by socket handover, changes of the worker count, added
+# and removed Listeners, or a failed upgrade.
 # threads: snapshots and workers come and go.
 # quick: reloads and binary upgrades.
 . "$GW_ROOT/tests/lib/tap.sh"

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
-# The same life by TLS: HTTP/2 whose streams go on or go over, WebSockets and streams of gRPC that outlive every reload,
-# change of workers and upgrade, in the process and the worker that they began in.
+# The scenario of life_test.sh over TLS. HTTP/2 streams continue or move to a new connection.
+# WebSockets and gRPC streams survive every reload, worker change and upgrade, in the process and
+# worker where they began.
 # threads: sessions and keys while workers go.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"

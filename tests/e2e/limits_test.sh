@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
-# Two nodes in eu and one in us: `gwctl limits`, a limit for each region, a region's fixed share, shorter leases, and what
-# a node lets through when it is alone: its region's share, but nothing of a strict limit.
+# Cluster-wide rate limits with two nodes in eu and one in us: `gwctl limits`, per-region limits, a
+# region's fixed share and shorter leases. An isolated node admits its region's share, but nothing
+# under a strict limit.
 # long: it waits for leases, with few calls
 # quick: rate limits.
 . "$GW_ROOT/tests/lib/tap.sh"

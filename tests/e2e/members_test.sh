@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Roles, leadership and removal by hand: what is asked for happens, twice asked is once done, and no quorum is lost.
+# Manual role changes, leadership transfer and removal: each takes effect, is idempotent, and never
+# loses the quorum.
 # threads: members that change under load.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"

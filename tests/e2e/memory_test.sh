@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
-# A node that may have 256 MiB, and clients that want more of it: it refuses, and says why, and goes on once they are gone.
-# The limit is the process's own (ulimit -d), so that every machine gives the same answer.
+# Clients try to exceed a node's 256 MiB memory limit. The node rejects them, reports why, and
+# recovers when they leave. The limit is set with ulimit -d, so that the result is the same on
+# every machine.
 # release only: a sanitizer takes all the memory there is.
 # alone: it fills the node with as many clients as it can.
 . "$GW_ROOT/tests/lib/tap.sh"

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# A node cannot renew its certificate, which is near its end: the doctor says so, whichever node is asked.
+# A node cannot renew a certificate that is about to expire. doctor reports this on every node.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 . "$GW_ROOT/tests/lib/certs.sh"

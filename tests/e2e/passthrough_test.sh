@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
-# TLS passed through by the name asked for: servers with certificates of their own behind one Listener, names nobody
-# has, hellos in pieces, HTTP where TLS is due; and servers that are told by the PROXY protocol whose connection they get.
+# TLS passthrough by SNI: several servers with their own certificates behind one Listener, unknown
+# names, fragmented ClientHellos, plain HTTP on the TLS port, and the PROXY protocol towards the
+# servers.
 # threads: tunnels on every worker.
 # quick: TCP and TLS passthrough.
 . "$GW_ROOT/tests/lib/tap.sh"

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
-# While an upstream is kept away the whole cluster sends it one probe at a time, as the upstream itself counts, however
-# many requests wait at three nodes: while probes fail, and until the last one that has to pass.
+# While a breaker is open, the whole cluster sends the upstream one probe at a time, as counted by
+# the upstream, however many requests arrive at the three nodes. This holds while probes fail and
+# until the last required probe passes.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 cluster_open

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Prometheus reads a cluster: the alerts are right, and every expression of the dashboards has an answer.
+# Prometheus scrapes a cluster: the alerts are correct, and every dashboard expression returns
+# data.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 cluster_open

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
-# A node whose state is not that of the others finds out, and serves on what it had: it takes no writes and does not
-# lead, and says so, until it has been replaced. The others are not disturbed.
+# A node whose state has diverged detects this and keeps serving its last configuration. Until it
+# is replaced it accepts no writes, does not lead, and reports the quarantine. The other nodes are
+# unaffected.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 cluster_open

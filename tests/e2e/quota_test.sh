@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# One strict limit for three nodes, with nearly all calls at one of them. Then, while calls go on, whoever owns the limit is cut
-# off, the next owner stopped and the next killed: never more than the limit is let through, in any window.
-# QUOTA_SECONDS=60 gives the figures in full.
+# One strict limit on three nodes, with nearly all requests at one node. Under load, the limit's
+# owner is cut off, the next owner is stopped and the next is killed. No window ever admits more
+# than the limit. QUOTA_SECONDS=60 gives the full figures.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 cluster_open

@@ -1,6 +1,7 @@
 #!/bin/bash
-# Whoever has the answer to a write reads it back, from any node, and may go on from its ETag. Answers go out when the
-# change has been applied on the leader and not yet been written there, so a read has to wait for that.
+# A client that has the response to a write can read it back from any node and use its ETag. The
+# leader responds after it applies a change but before it writes the result, so a read has to wait
+# for that.
 set -u
 # shellcheck source=tests/lib/tap.sh
 . "$GW_ROOT/tests/lib/tap.sh"

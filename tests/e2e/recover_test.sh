@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
-# A quorum is gone for good: one survivor is made the only voter, the others join again in the places they had. Who was
-# left behind is refused, and so is a second recovery of the same epoch.
+# Recovery from permanent quorum loss: one survivor becomes the only voter, and the others rejoin
+# in their former places. A node left out of the recovery is rejected, and so is a second recovery
+# of the same epoch.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 cluster_open

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
-# The way out of a region breaks: one verdict says so, not one for each service, clients are served through the other
-# region, what is still reached is called as ever, and all is as before once the way is well.
+# A region's egress path fails. One verdict covers all affected services, clients are served
+# through the other region, reachable upstreams are used as before, and everything returns to
+# normal when the path recovers.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 cluster_open

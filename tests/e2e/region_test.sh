@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Regions taken out of traffic and back, by an operator and by themselves; breakers held by hand; what the doctor says.
+# Manual and automatic evacuation and restoration of regions, manual breaker overrides, and the
+# findings of doctor.
 # threads: verdicts that change what is served.
 # quick: regional failover.
 . "$GW_ROOT/tests/lib/tap.sh"

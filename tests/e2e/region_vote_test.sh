@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
-# Five nodes and three votes. A region is lost, and a stand-by elsewhere gets its vote before it is missed for long enough.
-# Voters stand in two regions then; it is evacuated all the same.
+# Five nodes, three of them voters. A region is lost, and a standby elsewhere takes over its vote
+# before the evacuation delay has passed. The voters then span only two regions, and the lost
+# region is still evacuated.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 cluster_open

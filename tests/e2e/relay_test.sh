@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# An upstream that one region reaches and another does not: clients of both are served, through a gateway of the first.
-# When that is gone, they are told so.
+# Only one of two regions can reach an upstream. Clients of both are served, through a gateway in
+# that region. When that gateway is gone, clients get an error that says so.
 # threads: connections handed from the member to workers, and verdicts of other regions on the board.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"

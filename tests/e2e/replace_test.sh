@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# The shape is kept by itself: a dead voter is replaced, one by one, and a dozen nodes beside the voters change nothing.
+# The cluster maintains its set of voters: dead voters are replaced one at a time, and a dozen
+# non-voters make no difference.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 cluster_open

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# One name, and a name server that tells a region other addresses than the leader's. The leader judges them all the same.
+# A name server gives one region different addresses for a name than it gives the leader. The
+# leader still decides on their health.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 cluster_open

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
-# Endpoints by DNS in a cluster: one node asks, all serve what it found, by one entry; when it dies another asks; without a
-# quorum each asks for itself; and the same answer again is nothing to write down.
+# DNS discovery in a cluster: one node resolves, and one log entry gives the result to all. Another
+# node takes over when it dies. Without a quorum each node resolves for itself. An unchanged result
+# is not written again.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 cluster_open

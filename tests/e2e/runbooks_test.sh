@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# A bad year in a minute: each page of docs/runbooks, its commands run as they stand, in the situation that it is for.
+# Runs the commands of each page of docs/runbooks as they are written, in the situation that the
+# page describes.
 # long: it runs every runbook.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"

@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
-# How many nodes a region wants follows its load: more within half a minute, fewer after the cool-down; every node says
-# so, a Webhook is called, and another leader goes on from it. A node that comes serves within seconds and takes load by
-# and by; one that goes is drained, demoted, removed and stopped, and no call is lost.
+# Autoscaling: a region's desired node count follows its load, up within 30 seconds and down after
+# the cool-down. Every node reports it, a Webhook is called, and a new leader continues from it. A
+# new node serves within seconds and takes load gradually. A leaving node is drained, demoted,
+# removed and stopped without losing a request.
 # release only: it is about how much is served in a second.
 # alone: it measures throughput.
 . "$GW_ROOT/tests/lib/tap.sh"

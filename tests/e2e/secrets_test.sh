@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
-# Secrets of every kind are used, sealed and from files of the nodes, and then looked for in all that the cluster keeps
-# or says. What cannot be read lets nobody in, and no resource gets at a node's own keys.
+# Uses secrets of every kind, both sealed and from node files, then searches for them in everything
+# that the cluster stores or prints. An unreadable secret fails closed, and no resource can read a
+# node's own keys.
 # long: it waits for nodes to look at their files.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"

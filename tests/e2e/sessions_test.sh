@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
-# TLS of a cluster: a session begun at one node goes on at another, by either version; a certificate that is changed at one
-# is shown by all, while connections stay and not one handshake fails.
+# TLS across a cluster: a session begun at one node resumes at another, with either TLS version. A
+# certificate changed at one node is served by all, with no closed connection and no failed
+# handshake.
 # threads: keys of tickets that change.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# gwd.yaml: a node whose settings are all other than init wrote them, and than their defaults, does as each says.
+# gwd.yaml: a node honours every setting when all of them differ from their defaults and from what
+# init wrote.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 cluster_open

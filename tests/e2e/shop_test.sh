@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# The shop of examples/shop.yaml, all of it, as `./run demo --example shop` shows it: three nodes, TLS, tokens, keys.
+# All of examples/shop.yaml, as `./run demo --example shop` runs it: three nodes, TLS, tokens and
+# keys.
 . "$GW_ROOT/tests/lib/tap.sh"
 dir=$(mktemp -d)
 cd "$dir" || exit 1

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
-# Hundreds of clients that do next to nothing: heads that never end, bodies a byte at a time, answers nobody reads; by
-# HTTP/1.1, by TLS and by HTTP/2. They are ended and counted, memory stays bounded, and good clients do not notice.
+# Hundreds of slow clients over HTTP/1.1, TLS and HTTP/2: endless request heads, bodies sent a byte
+# at a time, and unread responses. They are closed and counted, memory stays bounded, and other
+# clients are unaffected.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 cluster_open

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# The leader's standard output and error go to a full pipe that nobody reads. It still serves requests and commits changes.
+# The leader's standard output and error go to a full pipe that is never read. It still serves
+# requests and commits changes.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 cluster_open

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# Entry steering: every node answers for the cluster's zone, with gateways that are well, the nearest first. One that is
-# killed, drains, is given no weight or is removed is named no more, one that comes back is; and load balancers are told
-# the same.
+# DNS steering: every node answers for the cluster's zone with healthy gateways, nearest first. A
+# gateway that is killed, draining, removed or has no weight is left out until it returns. Load
+# balancers get the same information.
 # threads: the answering thread and control.
 # quick: DNS steering.
 . "$GW_ROOT/tests/lib/tap.sh"

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# A follower is stopped under as many writes as go: the leader's memory stays bounded, and the follower comes back.
+# A follower is paused under maximum write load. The leader's memory stays bounded, and the
+# follower catches up.
 # alone: it writes as much as one machine can.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"

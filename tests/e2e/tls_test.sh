@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# TLS towards clients and upstreams: versions, resumption, client certificates, who is believed.
+# Downstream and upstream TLS: versions, resumption, client certificates and trust.
 # threads: handshakes on every worker.
 # quick: TLS.
 . "$GW_ROOT/tests/lib/tap.sh"

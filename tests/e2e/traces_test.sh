@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Traces: whose trace a call belongs to goes in and out, and its spans to the collector. A collector that is down or
-# hangs, a log whose disk is full and a webhook that hangs harm no request, and what they cost is counted.
+# Tracing: the trace context is propagated, and spans reach the collector. A collector that is down
+# or hangs, a full log disk and a hanging webhook affect no request, and the losses are counted.
 # threads: workers, the log and control.
 # quick: traces.
 . "$GW_ROOT/tests/lib/tap.sh"

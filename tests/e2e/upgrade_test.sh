@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# From an older version to this one: one node at a time, both versions in one cluster, then for good.
+# A rolling upgrade from an older version: one node at a time, both versions in one cluster, then
+# finalization.
 # threads: two programs that share sockets.
 # quick: rolling upgrades.
 . "$GW_ROOT/tests/lib/tap.sh"

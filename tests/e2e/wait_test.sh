@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Who is waited for: apply --wait region and all name the live nodes that do not serve a change yet; the change stands.
+# apply --wait region and --wait all name the live nodes that do not serve a change yet. The change
+# stays committed.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 cluster_open

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Changes as they are made: a watch tells every one of them once, in order, through the death of the node it watched,
-# a change of leader, and a client that stops reading; what the history no longer holds is 410.
+# A watch delivers every change once and in order, despite the death of the watched node, a leader
+# change, and a client that stops reading. A revision that has left the history gives 410.
 # threads: streams of the admin API.
 # quick: watches.
 . "$GW_ROOT/tests/lib/tap.sh"

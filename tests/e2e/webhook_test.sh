@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Webhooks: events are told to whoever asked for them, signed and in order; one that does not answer harms nobody, is
-# tried again, and another leader goes on where the last one stood.
+# Webhooks: subscribers receive events signed and in order. An unresponsive receiver affects
+# nothing else and is retried, and a new leader resumes delivery where the previous one stopped.
 # threads: a sender beside control.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"

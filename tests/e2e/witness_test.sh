@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Two regions and a witness at a third site, which judges them and takes nobody's traffic. What an evacuation means for the
-# one that is left, the way back, and a node that is left alone.
+# Two regions and a witness at a third site, which observes them and serves no traffic. Covers the
+# effect of an evacuation on the remaining region, the restoration, and an isolated node.
 # long: it waits for verdicts.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"

@@ -1,14 +1,13 @@
-/* Makes a program deaf to one field: whatever is written there, it acts on the default. A
- * test that still passes does not show what the field does.
+/* Makes a program ignore one field: it uses the default, whatever value is configured. A
+ * test that still passes does not cover the field.
  *
- *   GW_DEAF=Service.breaker.window    that field (paths.h)
- *   GW_DEAF=Route.service=other       it hears that instead: for what has no default
- *   GW_HEARD=FILE                     every field that is given is named there, as "heard
- * NAME"
+ *   GW_DEAF=Service.breaker.window    ignore that field (named as in paths.h)
+ *   GW_DEAF=Route.service=other       use that value, for a field without a default
+ *   GW_HEARD=FILE                     list every field that is set, as "heard NAME"
  *
- * The linker puts this around the two ways into a spec (--wrap), so the product has no line
- * for it. A node is deaf only to what it reads from its store and from gwd.yaml: what it is
- * sent is checked and stored as it is. Any thread. */
+ * The linker wraps the two functions that decode a spec (--wrap), so the product has no
+ * code for this. A node ignores the field only when it reads its store or gwd.yaml: what
+ * it receives is validated and stored unchanged. May be called from any thread. */
 #include "model/catalog/catalog.h"
 #include "model/review/catalog_check.h"
 #include "model/schema/schema_internal.h"
@@ -23,9 +22,9 @@ __typeof__(catalog_check) __real_catalog_check, __wrap_catalog_check;
 /* NOLINTEND(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp) */
 
 struct ear {
-    struct slice deaf;    /* empty: to nothing */
+    struct slice deaf;    /* the ignored field; empty: none */
     struct slice instead; /* YAML; empty: the default */
-    FILE *heard;          /* NULL: nobody asks */
+    FILE *heard;          /* NULL: GW_HEARD is not set */
     struct arena *arena;  /* of the object */
 };
 
@@ -150,7 +149,7 @@ enum result __wrap_schema_unpack(struct arena *arena, const struct schema *schem
     return result;
 }
 
-/* A test that fails because nothing is served at all says nothing of the field. */
+/* A test that fails because nothing is served at all does not cover the field. */
 bool __wrap_catalog_check(const struct catalog *after, const struct change *change,
                           const struct member_region *members, size_t member_count,
                           struct diagnostics *diagnostics)

@@ -1,9 +1,8 @@
-/* The names by which the fields of a schema are known to the tests:
- * "Service.breaker.window".
+/* The names that tests use for schema fields, such as "Service.breaker.window".
  *
- * A field has one name wherever it stands: what a Route has inline is the Policy's, and
- * Cluster.defaults.service is one field, as it holds those of a Service and one loop
- * merges them all. Reserved fields have none. */
+ * A field has one name wherever it appears: a Route's inline policy fields are named as
+ * the Policy's. Cluster.defaults.service counts as one field, because it holds a
+ * Service's fields and one loop merges them all. Reserved fields have no name. */
 #ifndef GW_TESTS_FIELDS_PATHS_H
 #define GW_TESTS_FIELDS_PATHS_H
 
@@ -13,7 +12,7 @@
 
 #define FIELD_PATH_SIZE 160
 
-/* The name of a field that stands below `above`, into FIELD_PATH_SIZE bytes. */
+/* Writes the name of a field nested in `above`. `out` has FIELD_PATH_SIZE bytes. */
 static inline void path_of(const struct field *field, const char *above, char *out)
 {
     if (field->type == FIELD_INLINE)
@@ -22,7 +21,7 @@ static inline void path_of(const struct field *field, const char *above, char *o
         snprintf(out, FIELD_PATH_SIZE, "%s.%s", above, field->name);
 }
 
-/* Whether it has a value, rather than fields. */
+/* Whether the field holds a value rather than nested fields. */
 static inline bool path_is_leaf(const struct field *field, const char *path)
 {
     return field->schema == NULL || strcmp(path, "Cluster.defaults.service") == 0;

@@ -1,14 +1,14 @@
 #!/usr/bin/env bash
-# Walks the schema, and finds for each field the test that shows what it does.
+# Walks the schema and verifies that each field has a test that depends on it.
 #
-#   walk.sh BUILD [--stories] [PATTERN]     the fields that match (grep -E); a line "ok", "not ok" or "skip" for each
-#   walk.sh BUILD --self-test               each way of not showing a field is found
+#   walk.sh BUILD [--stories] [PATTERN]     check the matching fields (grep -E); prints "ok", "not ok" or "skip" for each
+#   walk.sh BUILD --self-test               verify that each kind of missing coverage is detected
 #
-# shown/KIND.txt has a line "FIELD[=VALUE] FILE NAME" for each: a case of a unit test, or a check of a story. That it
-# shows the field is tried, not believed. With the product deaf to that one field (deaf.c), or hearing VALUE there, the
-# case must fail by one of its assertions, and pass otherwise; of a story, that check must be the first to fail.
-# End-to-end tests are tried only with --stories; without it their fields are reported as skipped. What each run
-# printed is in BUILD/fields/FIELD.log.
+# shown/KIND.txt has a line "FIELD[=VALUE] FILE NAME" for each field, naming a unit test case or an
+# end-to-end check. The test runs with the product ignoring that field (deaf.c), or using VALUE for
+# it. A unit case must then fail an assertion, and must pass otherwise. In an end-to-end test, the
+# named check must be the first to fail. End-to-end tests run only with --stories; without it their
+# fields are reported as skipped. The output of each run is in BUILD/fields/FIELD.log.
 set -u
 export LC_ALL=C
 ulimit -c 0
@@ -26,7 +26,7 @@ passes() { # FILE CASE LOG
     { GW_ONLY=$2 CMOCKA_TEST_ABORT=1 timeout -k 5 60 "$build/tests/unit/$program" "${file##*/}" >"$3" 2>&1 </dev/null; } 2>/dev/null && grep -qF "OK ] $2" "$3"
 }
 
-# Each of these two prints why the test does not show the field, or nothing.
+# Each of these two prints why the test does not cover the field, or nothing.
 try_case() { # FIELD FILE CASE
     local log=$logs/${1%%=*}.log
     if ! passes "$2" "$3" "$log"; then

@@ -1,5 +1,5 @@
-/* Fuzzes the chunk decoder: pieces give the body of the whole, the end is at
- * the same byte, and a body framed anew decodes to itself. */
+/* Fuzzes the chunked decoder: split input gives the same body and end offset as whole
+ * input, and a re-encoded body decodes to itself. */
 #include "http/chunked.h"
 
 #include "base/hash.h"

@@ -1,5 +1,5 @@
-/* Fuzzes lists of address prefixes, as a denyList has them: what is taken prints as what it
- * is, and the compiled set has just the addresses that one of them contains. */
+/* Fuzzes CIDR lists, as in a denyList: accepted prefixes round-trip through printing,
+ * and the compiled set contains exactly their addresses. */
 #include "node/policy/cidr_set.h"
 
 #include "model/formats/units.h"

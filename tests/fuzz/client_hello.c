@@ -1,6 +1,6 @@
-/* Fuzzes the first message of TLS: any cut of the input reads the same, what follows the
- * message changes nothing, what is let through has a name that is one, and the same
- * message in other records is the same. The first byte says how it is cut. */
+/* Fuzzes the TLS ClientHello parser. The result must not depend on how the input is
+ * split, on trailing bytes or on record boundaries, and an accepted server name must be
+ * valid. The first byte selects the split. */
 #include "net/tls/client_hello.h"
 
 #include "tests/fuzz/fuzz.h"

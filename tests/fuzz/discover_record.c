@@ -1,5 +1,5 @@
-/* Fuzzes what is recorded of names, which other nodes send: what can be read is written as
- * it stood, so equal sets are equal bytes. */
+/* Fuzzes the discovery records that nodes exchange: a decoded record encodes to the same
+ * bytes, so equal sets have equal encodings. */
 #include "node/control/discovery/discover_record.h"
 
 #include "tests/fuzz/fuzz.h"

@@ -1,5 +1,5 @@
-/* Fuzzes answers of name servers: reading ends, goes forward only, and gives names that
- * may go into another question. */
+/* Fuzzes the DNS response parser: it terminates, only moves forward, and returns names
+ * that are valid in another query. */
 #include "net/dns/dns_answer.h"
 
 #include "tests/fuzz/fuzz.h"

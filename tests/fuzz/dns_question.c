@@ -1,9 +1,9 @@
-/* Fuzzes questions to the name server of entry steering: every answer can be read by a
- * reader that knows nothing of ours, is an answer to that question, fits, and is of little
- * use to who sends in another's name.
+/* Fuzzes queries to the DNS steering server. Every response must be readable by an
+ * independent parser, match the query, fit its size limit, and be of little use for
+ * amplification.
  *
- * The first byte says how it comes: 1 by TCP, 2 over the rate, 4 from an address of IPv6.
- */
+ * The first byte holds flags: 1 for TCP, 2 for over the rate limit, 4 for an IPv6
+ * source. */
 #include "node/steer/zone.h"
 
 #include "tests/fuzz/fuzz.h"

@@ -1,5 +1,5 @@
-/* Fuzzes dumps: checking reads no further than it may. Checksums keep most of a
- * hunt outside; the kept corpus is where the paths behind them are. */
+/* Fuzzes dump verification, which must not read out of bounds. Checksums reject most
+ * random inputs, so the stored corpus covers the code behind them. */
 #include "store/dump.h"
 
 #include "tests/fuzz/fuzz.h"

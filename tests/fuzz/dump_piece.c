@@ -1,6 +1,6 @@
-/* Fuzzes dumps on their way between replicas: what decodes encodes to the same bytes, and
- * a first piece goes through what reads its header. Checksums keep most of a hunt
- * outside, so the bytes are also taken as a piece by themselves. */
+/* Fuzzes the dump pieces that replicas exchange: a decoded piece encodes to the same
+ * bytes, and a first piece also goes through the header parser. Checksums reject most
+ * random inputs, so the input is also used directly as a piece. */
 #include "raft/replica/wire_dump.h"
 #include "store/dump.h"
 

@@ -1,5 +1,5 @@
-/* What the fuzzers share: a check that stays on, and memory of exact size, so
- * that the address sanitizer sees a read one byte past the end. */
+/* Shared by the fuzzers: an assertion that is always enabled, and exact-size
+ * allocations, so that AddressSanitizer detects a read one byte past the end. */
 #ifndef GW_TESTS_FUZZ_FUZZ_H
 #define GW_TESTS_FUZZ_FUZZ_H
 

@@ -1,6 +1,6 @@
-/* Fuzzing a head parser: whatever pieces a head comes in, and wherever they
- * are in memory, the answer is that of the whole; and what was let through
- * holds nothing that could mislead the next hop. */
+/* Shared by the HTTP/1 head fuzzers. The result must not depend on how the head is split
+ * or where it is in memory, and an accepted head must contain nothing that could mislead
+ * the next hop. */
 #ifndef GW_TESTS_FUZZ_H1_HEAD_H
 #define GW_TESTS_FUZZ_H1_HEAD_H
 

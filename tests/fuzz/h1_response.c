@@ -1,4 +1,4 @@
-/* Fuzzes the response head parser, as the answer to a GET and to a HEAD. */
+/* Fuzzes the response head parser, as the response to a GET and to a HEAD. */
 #include "tests/fuzz/h1_head.h"
 
 static enum h1_result parse_get(struct h1_parse *parse, struct http_message *message,

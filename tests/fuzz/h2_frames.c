@@ -1,7 +1,7 @@
-/* Fuzzes connections of HTTP/2 with a worker at the other end: frames from a client, or
- * from an endpoint. The first byte says which; then, for each frame, its type, flags,
- * stream and size, a byte each, and its payload. Whatever comes, the worker does not
- * crash, does not wait for ever, answers a client once, and holds nothing in the end. */
+/* Fuzzes a worker's HTTP/2 connections. The first byte selects whether the frames come
+ * from a client or an upstream. Each frame is then one byte each of type, flags, stream
+ * and size, followed by the payload. The worker must not crash, hang, respond to a
+ * client twice, or leak anything. */
 #include "tests/fuzz/fuzz.h"
 #include "tests/unit/node/proxy/fixture.h"
 

@@ -1,6 +1,6 @@
-/* Fuzzes heads of HTTP/2. Input: lines "name TAB value LF", bytes of any kind; the
- * first byte says whether a body follows and whether it is a request. What passes,
- * written as HTTP/1, must be read by the strict parser as the same message. */
+/* Fuzzes HTTP/2 heads. The input is lines of "name TAB value LF" with arbitrary bytes.
+ * The first byte selects whether a body follows and whether it is a request. An accepted
+ * head, written as HTTP/1, must parse strictly as the same message. */
 #include "http/h2_head.h"
 #include "http/fields.h"
 #include "http/h1_write.h"

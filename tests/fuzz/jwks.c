@@ -1,5 +1,5 @@
-/* Fuzzes a JWKS, as an issuer may send it: what is taken has keys that each fit an
- * algorithm, and none of them lets anybody in who shows nothing. */
+/* Fuzzes the JWKS parser: every accepted key fits an algorithm, and none accepts a token
+ * without a valid signature. */
 #include "pki/jwt.h"
 
 #include "tests/fuzz/fuzz.h"

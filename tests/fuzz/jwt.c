@@ -1,7 +1,7 @@
-/* Fuzzes tokens as they come with requests: nobody gets by with one that he made himself;
- * what is read of JSON is JSON to jansson too, and its texts are texts. The first byte says
- * how the rest is to be taken: as a token, or as a payload or header alone, which base64
- * would keep a fuzzer from. */
+/* Fuzzes JWT verification: no forged token is accepted, JSON that we accept is also
+ * valid for jansson, and its strings are valid. The first byte selects whether the rest
+ * is a whole token, or a bare payload or header, which base64 would hide from the
+ * fuzzer. */
 #include "pki/jwt.h"
 
 #include "pki/base64.h"

@@ -1,5 +1,5 @@
-/* Fuzzes the PROXY protocol's header: no beginning of one is taken for more than a
- * beginning, what follows it changes nothing, and written anew it reads the same. */
+/* Fuzzes the PROXY protocol parser: a prefix of a header is reported as incomplete,
+ * trailing bytes change nothing, and a re-encoded header parses the same. */
 #include "http/proxy_header.h"
 
 #include "tests/fuzz/fuzz.h"

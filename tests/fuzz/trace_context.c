@@ -1,5 +1,5 @@
-/* Fuzzes `traceparent` and `tracestate`: what is taken is written as it came, as far as we
- * know its version. */
+/* Fuzzes `traceparent` and `tracestate`: an accepted value of a known version is written
+ * back unchanged. */
 #include "http/trace_context.h"
 
 #include "tests/fuzz/fuzz.h"

@@ -1,5 +1,5 @@
-/* Fuzzes targets, paths and hosts: a normal form is its own normal form, and no reading
- * of an accepted path has a dot segment. */
+/* Fuzzes targets, paths and hosts: normalization is idempotent, and no interpretation of
+ * an accepted path has a dot segment. */
 #include "http/uri.h"
 #include "http/uri_path.h"
 

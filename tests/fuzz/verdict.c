@@ -1,5 +1,5 @@
-/* Fuzzes what nodes tell the leader's judge, the records of breakers, and the acts of an
- * entry: what unpacks packs again to the same, and no act breaks a record. */
+/* Fuzzes reports to the leader's arbiter, breaker records, and an entry's actions:
+ * decoded values round-trip, and no action corrupts a record. */
 #include "resilience/breaker/breaker.h"
 #include "resilience/breaker/message.h"
 

@@ -1,6 +1,5 @@
-/* Bytes of a record's value, as they come off a disk or a link: unpacked without a
- * read outside them; what unpacks packs again to what unpacks to the same. The
- * first byte chooses the kind. */
+/* Fuzzes stored record values: unpacking never reads out of bounds, and unpacked values
+ * round-trip. The first byte selects the kind. */
 #include "model/catalog/resource.h"
 
 #include "fuzz.h"

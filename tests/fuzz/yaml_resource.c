@@ -1,5 +1,5 @@
-/* A YAML text: read, decoded, packed, unpacked, printed, read again. What decodes
- * comes back the same by either way; what does not has at least one problem. */
+/* Fuzzes YAML resources: a valid one round-trips through both packing and printing, and
+ * an invalid one reports at least one problem. */
 #include "model/review/review.h"
 
 #include "fuzz.h"

@@ -1,11 +1,13 @@
 # shellcheck shell=bash
-# Sourced by stories of the lab after tests/lib/tap.sh and tests/lib/cluster.sh: the cluster of cluster.sh, but each
-# node in a network namespace of its own. Every node has an upstream on its own loopback, at 127.0.0.1:9000.
+# The fixture of cluster.sh with each node in its own network namespace. Source it after
+# tests/lib/tap.sh and tests/lib/cluster.sh. Every node has an upstream on its own loopback, at
+# 127.0.0.1:9000.
 #
-#   lab_open SPEC                as cluster_open, and a lab of that shape; skips the story where there can be none
-#   lab ARGS…                    lab.sh: faults
-#   host I                       node I's host
-# Node I of cluster.sh stands on host nI, in the region where the lab has that host.
+#   lab_open SPEC                like cluster_open, and creates a lab of that shape; skips the test if it cannot
+#   lab ARGS…                    runs lab.sh, to inject faults
+#   host I                       prints node I's host
+#
+# Node I runs on host nI, in that host's region.
 
 lab_name=l$((RANDOM % 9999))
 lab() { "$GW_ROOT/tests/lab/lab.sh" -l "$lab_name" "$@"; }

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# The leader is cut off from all other nodes while its clients still reach it: it answers no read and no write from
-# then on, however much it believes to lead; and a node that hears but is not heard, or the other way round, does not
-# keep the cluster from working.
+# The leader is partitioned from the other nodes while clients still reach it. It completes no read
+# or write, even while it still considers itself leader. A one-way partition in either direction
+# does not stop the cluster.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 . "$GW_ROOT/tests/lab/cluster.sh"

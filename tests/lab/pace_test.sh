@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Time of agreement over a long way: 150 ms between regions. Profile lan stretches by itself and elects nobody twice;
-# profile wan goes by the round trip.
+# Consensus timing with 150 ms between regions. The lan profile extends its timeouts by itself and
+# causes no repeated election. The wan profile follows the round-trip time.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 . "$GW_ROOT/tests/lab/cluster.sh"

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
-# A region is cut off from the other two: those go on with writes, the lost one refuses them and says so, both serve
-# traffic; joined again, it catches up by itself.
+# A region is partitioned from the other two. The majority keeps accepting writes, the isolated
+# region rejects them with a reason, and both sides serve traffic. The region catches up by itself
+# after the partition heals.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 . "$GW_ROOT/tests/lab/cluster.sh"

@@ -1,11 +1,12 @@
 #!/usr/bin/env bash
-# Five nodes in three regions, 40 to 100 ms apart, and clients in all of them that go where DNS sends them. A region
-# vanishes with the leader in it, is paused, hears but is not heard, flaps: its clients are served within seconds, without
-# an operator, and go back without noticing.
+# Five nodes in three regions, 40 to 100 ms apart, with clients in every region that follow DNS. A
+# region vanishes with the leader in it, is paused, is partitioned one way, or flaps. Its clients
+# are served again within seconds without an operator, and move back without errors.
 #
-# Shortened throughout, and only of the way back: cleanFor (5 s for 5 min), steps (two of 3 s for four of a minute), the
-# half-life of damping (10 s for 15 min). evacuateAfter is the default of 15 s where the region vanishes; it is 1 s where it
-# flaps, and then 8 s: more than clients may take, so that no evacuation helps them.
+# Only recovery is shortened throughout: cleanFor (5 s instead of 5 min), steps (two of 3 s instead
+# of four of a minute) and the damping half-life (10 s instead of 15 min). evacuateAfter has its
+# default of 15 s when the region vanishes. It is 1 s when the region flaps, and then 8 s, which is
+# longer than clients may take, so that no evacuation helps them.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 . "$GW_ROOT/tests/lab/cluster.sh"

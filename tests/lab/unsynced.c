@@ -1,16 +1,16 @@
-/* A disk that loses what was not synced when the power goes: a file system over a
- * directory, which holds every write in memory until it is told to sync that
- * file. SIGTERM is the power cut (end who writes first): of what was not synced each sector
- * is written or lost, by chance, and the process is gone.
+/* A file system that loses unsynced writes on a simulated power cut. It is backed by a
+ * directory and holds every write in memory until its file is synced. SIGTERM is the
+ * power cut (stop the writers first): each unsynced sector is randomly written or lost,
+ * and the process exits.
  *
- *   unsynced [--lying] [--seed N] BACKING MOUNTPOINT     runs until then
+ *   unsynced [--lying] [--seed N] BACKING MOUNTPOINT
  *
- * With --lying it answers a sync at once and writes what is older than LYING_MS
- * in the order in which it came: a disk whose cache says "done" too early. Then
- * all of what is younger is lost, synced or not.
+ * With --lying it imitates a disk cache that acknowledges too early. A sync returns at
+ * once, and writes older than LYING_MS are persisted in order. All newer writes are
+ * lost, synced or not.
  *
- * Names, sizes and permissions are not held back: what is lost is content. One
- * thread, so that there is nothing to lock; the price is speed. */
+ * Only content is lost: names, sizes and permissions are persisted at once. It has one
+ * thread, which is slow but needs no locks. */
 #define FUSE_USE_VERSION 31
 #include <dirent.h>
 #include <errno.h>

@@ -1,9 +1,9 @@
-/* Asks a name server, as dig does: for stories.
+/* A small dig for end-to-end tests: sends one query to a name server.
  *
  *   ask 127.0.0.1:5353 gw.test A [tcp] [subnet=10.0.0.0/24] [edns=1232] [tries=3]
  *
- * Prints the code, then a line per record: "gw.test 20 A 10.0.0.1". Exit 0: answered,
- * whatever the code; 1: no answer, or none that belongs to the question; 2: usage. */
+ * Prints the response code, then a line per record: "gw.test 20 A 10.0.0.1". Exits 0 on
+ * a response with any code, 1 if no response matches the query, and 2 on a usage error. */
 #include "tests/lib/dns_reader.h"
 
 #include <poll.h>
@@ -23,7 +23,7 @@ static bool read_all(int fd, uint8_t *out, size_t size)
     return true;
 }
 
-/* 0: none came. */
+/* Returns 0 if no response arrived. */
 static size_t ask(const struct sockaddr_in *server, bool is_tcp, const uint8_t *question,
                   size_t size, uint8_t *out, size_t room)
 {

@@ -1,13 +1,13 @@
 # shellcheck shell=bash
-# Sourced by stories that drive a page, after cluster.sh: Chromium without a window, by its WebDriver.
+# Drives headless Chromium through WebDriver. Source it after cluster.sh.
 #
-#   browser_open                 false when there is none here; its profile is in $dir
-#   browse URL                   goes there
+#   browser_open                 false when it is not installed; its profile is in $dir
+#   browse URL                   opens the URL
 #   page SCRIPT                  runs the body of a function in the page, and prints what it returns
 #   shows SCRIPT                 whether it returns true
 #   browser_size WIDTH HEIGHT
 #   browser_shot FILE            the whole page, as PNG
-#   browser_complaints           errors of the console since the last call: what a policy blocked, what threw
+#   browser_complaints           console errors since the last call: policy violations and exceptions
 
 browser_ask() { # METHOD PATH [BODY]
     curl -s --max-time 30 -X "$1" -H 'content-type: application/json' ${3:+-d "$3"} "$browser_at$2" | jq -c .value

@@ -1,8 +1,8 @@
 # shellcheck shell=bash
-# Sourced by stories after cluster.sh: certificates, made by openssl in $dir.
+# Creates certificates in $dir with openssl. Source it after cluster.sh.
 #
-#   certificate NAME ALT [TYPE] [OPTION…]  NAME.pem and NAME.key, signed by itself, for thirty days unless OPTION says
-#                                          else; ALT as of subjectAltName; TYPE is ec or as rsa:2048
+#   certificate NAME ALT [TYPE] [OPTION…]  writes a self-signed NAME.pem and NAME.key, valid for 30 days by default;
+#                                          ALT is the subjectAltName; TYPE is ec or, for example, rsa:2048
 #   signed NAME BY ALT [OPTION…]           the same, signed by BY
 certificate() {
     local file=$1 alt=$2 type=${3:-ec}

@@ -1,9 +1,9 @@
 # shellcheck shell=bash
-# Sourced by stories after cluster.sh: clients that people use, and an origin for them (tests/clients, in Go).
+# Runs common clients and an upstream for them (tests/clients, in Go). Source it after cluster.sh.
 #
-#   clients_build NAME    builds it; false, and said by skip NAME, where that cannot be had
-#   clients ARGS…         runs it; its results are the story's
-#   origin_start          the origin: ${origin[http]}, ${origin[grpc]} are its ports; what a page reports is in $dir/report
+#   clients_build NAME    builds the program; if that is not possible here, skips NAME and returns false
+#   clients ARGS…         runs it; its results count as the test's
+#   origin_start          starts the upstream on ports ${origin[http]}, ${origin[grpc]}; page reports go to $dir/report
 declare -A origin
 
 clients_build() {

@@ -1,19 +1,22 @@
 # shellcheck shell=bash
-# Sourced by stories after tap.sh: a cluster of real nodes on loopback, and sample upstreams.
+# The main end-to-end fixture: a cluster of real nodes on loopback, and sample upstreams. Source it
+# after tap.sh.
 #
-#   cluster_open                 makes $dir, removes it and ends every process when the story ends
-#   cluster_start N              founds a cluster of N nodes (names in $names), waits until it is healthy
+#   cluster_open                 creates $dir; on exit, removes it and ends every process
+#   cluster_start N              creates a cluster of N nodes (names in $names) and waits until it is healthy
 #   node_start I, node_kill I (-9), node_stop I (TERM), node_pause I, node_resume I
-#   gw I ARGS…                   gwctl against node I's socket
-#   upstream_start NAME          a sample upstream; its port in ${upstream_port[NAME]}
-#   leader                       number of the leading node, by its own word, or nothing
-#   expect EXIT NAME COMMAND…    ok when the command exits so; what it said is in $dir/out and $dir/err
+#   gw I ARGS…                   runs gwctl against node I's socket
+#   upstream_start NAME          starts a sample upstream; its port is ${upstream_port[NAME]}
+#   leader                       prints the number of the node that reports itself as leader, or nothing
+#   expect EXIT NAME COMMAND…    ok when the command exits with EXIT; its output is in $dir/out and $dir/err
 #   says NAME PATTERN…           ok when $dir/out or $dir/err has a line for every pattern
-#   recovery_ms FROM FILE…       by what clients noted (roam, or load with LOAD_TIMES): milliseconds from FROM until 99 of 100
-#                                requests were served, all of them together, for ten seconds or to the end, without a stall:
-#                                a request that takes a second, or a second without any
-#   within NAME LIMIT VALUE UNIT prints a figure, and checks it unless a sanitizer is at work
-# Node I: ${name[I]}, ${data[I]}, ${pid[I]}, ${proxy[I]}, ${admin[I]}, ${peer[I]}, ${health[I]}: ports.
+#   recovery_ms FROM FILE…       milliseconds from FROM until 99% of all clients' requests succeeded, for ten seconds or
+#                                to the end, without a stall (a request that takes a second, or a second without any);
+#                                the files are written by roam, or by load with LOAD_TIMES
+#   within NAME LIMIT VALUE UNIT prints a figure, and checks it against LIMIT unless a sanitizer is in use
+#
+# Node I has ${name[I]}, ${data[I]} and ${pid[I]}, and the ports ${proxy[I]}, ${admin[I]},
+# ${peer[I]} and ${health[I]}.
 
 declare -a name=(- eu-1 us-1 ap-1 eu-2 us-2) region=(- eu us ap eu us)
 declare -a address=(- 127.0.0.1 127.0.0.1 127.0.0.1 127.0.0.1 127.0.0.1) # of their peer ports
@@ -47,7 +50,7 @@ cluster_close() {
     rm -rf "$dir"
 }
 
-# at I COMMAND…: where node I's ports are reached. The lab of tests/lab has another way.
+# at I COMMAND…: runs the command where node I's ports are reachable. tests/lab overrides this.
 at() {
     shift
     "$@"
@@ -64,14 +67,14 @@ tool() {
     shift
     "$GW_BIN/../tests/lib/$program" "$@"
 }
-# In the background, as $! and not as a child of a shell that would leave it behind.
+# Starts a tool in the background. $! is the tool itself, not a subshell that would orphan it.
 tool_start() {
     local program=$1
     shift
     "$GW_BIN/../tests/lib/$program" "$@" &
 }
-# A story has a hundred ports of its own while it, or anything that it started, runs: a node that is down for a while
-# must find its ports free when it comes back.
+# Reserves 100 ports for as long as the test or any of its processes runs, so that a stopped node
+# finds its ports free when it restarts.
 ports_claim() {
     local block
     mkdir -p /tmp/gw-ports && chmod 1777 /tmp/gw-ports 2>/dev/null
@@ -83,7 +86,7 @@ ports_claim() {
     done
     ports_from=$((10000 + RANDOM % 200 * 100)) # all are taken, or none can be claimed: as luck has it
 }
-# Each is given once, bound or not. Called in subshells, so what was given stands in a file.
+# Returns each port only once, bound or not. It runs in subshells, so it keeps its state in a file.
 ports() {
     local next list
     next=$(cat "$dir/ports" 2>/dev/null || echo "$ports_from")
@@ -154,7 +157,7 @@ recovery_ms() {
 }
 now_ms() { date +%s%3N; }
 
-# Where node I shall listen. Kept over restarts.
+# Chooses node I's ports. They are kept across restarts.
 node_plan() {
     local i=$1 list
     # A node that was started may not listen yet, so that its ports still look free.
@@ -196,7 +199,7 @@ node_start() {
 }
 
 node_is_up() { at "$1" curl -sf -o /dev/null --max-time 1 "http://127.0.0.1:${health[$1]}/livez"; }
-# All at once, as a power cut does.
+# Kills the nodes at the same time, as a power cut does.
 nodes_kill() {
     local i
     for i in "$@"; do kill -9 "${pid[$i]}" 2>/dev/null; done
@@ -234,9 +237,9 @@ upstream_start() {
     wait_until 5 curl -sf -o /dev/null "http://127.0.0.1:$port/healthz"
 }
 
-# small_disk I NAME SIZE: node I's directory gets a file system of its own, before it is made: ext4 on a loop device,
-# else tmpfs. False, and said by skip NAME, where nothing may be mounted. disk_leave I KIB fills it but for so much,
-# disk_free I empties it again.
+# small_disk I NAME SIZE: mounts a file system for node I's directory, before the node is created:
+# ext4 on a loop device, or else tmpfs. If mounting is not permitted, it skips NAME and returns
+# false. disk_leave I KIB fills the disk until KIB are left, and disk_free I frees the space again.
 small_disk() {
     local at="$dir/disk-$1"
     mkdir -p "$at"
@@ -259,8 +262,9 @@ disk_leave() {
 }
 disk_free() { rm -f "$dir/disk-$1"/fill-*; }
 
-# trace_start I NAME CALLS HOW: strace injects into node I's calls, as "error=EIO". False, and said: it cannot be had
-# here (skip NAME), or it should be and is not (not ok). trace_stop ends it.
+# trace_start I NAME CALLS HOW: uses strace to inject a fault such as "error=EIO" into node I's
+# system calls. Returns false after it reports a skip (tracing is unavailable here) or a failure
+# (tracing should work and does not). trace_stop ends it.
 trace_start() {
     local i=$1 what=$2 calls=$3 how=$4 # $5: only those of this file
     command -v strace >/dev/null || { skip "$what" "strace is not installed"; return 1; }
@@ -268,7 +272,7 @@ trace_start() {
     strace -f -q -p "${pid[$i]}" -e trace="$calls" -e inject="$calls:$how" ${5:+-P "$5"} -o /dev/null 2>"$dir/strace.err" &
     tracer=$!
     wait_until 5 is_traced "$i" && return 0
-    # Yama lets a process trace its children only, unless it may do everything.
+    # Yama lets an unprivileged process trace only its children.
     if [ "$(id -u)" != 0 ] && [ "$(cat /proc/sys/kernel/yama/ptrace_scope 2>/dev/null || echo 0)" != 0 ]; then
         skip "$what" "strace may not attach here: $(head -n 1 "$dir/strace.err")"
     else
@@ -299,7 +303,7 @@ others() { # I: all nodes but that
     local i
     for ((i = 1; i <= nodes; i++)); do [ "$i" = "$1" ] || echo "$i"; done
 }
-# What node I holds by itself, as one word: revision and content of all objects.
+# Prints a digest of node I's local state: the revision and content of all objects.
 holds() { gw "$1" --stale -q get all -o json 2>/dev/null | jq -cS '[.items[] | del(.status)]' | sha256sum | cut -c1-16; }
 digest_of() { at "$1" curl -s --max-time 2 "http://127.0.0.1:${health[$1]}/metrics" | awk '/^gw_state_digest/ { print $1 $2 }'; }
 in_sync() { # I…: the same content, and the same digest of the replicated state, at the same index
@@ -311,7 +315,8 @@ in_sync() { # I…: the same content, and the same digest of the replicated stat
     done
     [ -n "$first" ]
 }
-# Breakers, bans, regions, events and Admins are read where one asks. After a linearizable read node I has all that was agreed.
+# Breakers, bans, regions, events and Admins are read from local state. After a linearizable read,
+# node I has applied everything that was committed.
 catch_up() { wait_until 20 gw "$1" -q get route -o name >/dev/null 2>&1 || not_ok "node $1 catches up"; }
 healthy() { gw "$1" cluster status >/dev/null 2>&1; }
 apply() { # I [options]: the objects on stdin

@@ -1,11 +1,11 @@
-/* An upstream that counts who is there at once: to tell a single probe from two.
+/* An upstream that counts concurrent connections, to tell one probe from two.
  *
  *   count PORT LATENCY_MS STATUS_FILE [ADDRESS]      (default: 127.0.0.1)
  *
- * Every request gets, so much later, the status that the file says, and its connection
- * ends. So each connection is one call, or one check that only connects. When it is over a
- * line says when it began, what it got, and how many there were at most while it lasted,
- * with itself:
+ * After LATENCY_MS it responds to a request with the status in the file and closes the
+ * connection. Each connection is therefore one request or one TCP health check. For
+ * each, it prints the start time, the status, and the peak number of concurrent
+ * connections, including this one:
  *
  *   1766313600123 503 1
  *   1766313600400 - 1 */
@@ -24,15 +24,15 @@
 #define CALLS_MAX 1024
 
 struct call {
-    uint64_t began_ms, answer_ms; /* answer_ms 0: not asked anything yet */
+    uint64_t began_ms, answer_ms; /* answer_ms 0: no request yet */
     char head[4096];
     size_t size;
     unsigned at_once;
 };
 
-static struct pollfd fds[CALLS_MAX + 1]; /* the listener, then the calls */
+static struct pollfd fds[CALLS_MAX + 1]; /* the listener, then the connections */
 static struct call *calls[CALLS_MAX + 1];
-static unsigned count; /* of calls */
+static unsigned count; /* of connections */
 static const char *status_file;
 
 static uint64_t now_ms(void)
@@ -92,7 +92,7 @@ static void answer(unsigned i)
     end(i, is_told ? status : "gone");
 }
 
-/* False: the call is over. */
+/* Returns false when the connection has ended. */
 static bool take(unsigned i, uint64_t latency_ms)
 {
     struct call *call = calls[i];
@@ -131,8 +131,8 @@ int main(int argc, char **argv)
         return 1;
     for (;;) {
         poll(fds, count + 1, 5);
-        /* Who left goes before who comes, or one that followed would seem to be beside him.
-         */
+        /* Handle closes before accepts, or consecutive connections would seem to
+         * overlap. */
         for (unsigned i = count; i > 0; i--)
             if ((fds[i].revents & (POLLIN | POLLHUP | POLLERR)) == 0 || take(i, latency_ms))
                 if (calls[i]->answer_ms != 0 && calls[i]->answer_ms <= now_ms())

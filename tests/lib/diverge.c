@@ -1,11 +1,10 @@
-/* Makes one node's state another than it should be, as no checksum can see: writes one
- * record through the store, so that digest and checksums are those of a state that never
- * was.
+/* Makes one node's state diverge in a way that no checksum detects. It writes a record
+ * through the store, so the digest and checksums match the altered state.
  *
  *   diverge DATA_DIR KEY OLD NEW
  *
- * Replaces OLD by NEW, of the same length, in the record of KEY ("route/a"). The node must
- * not run. Exits 0 when it did, 1 with a sentence. */
+ * Replaces OLD by NEW, of the same length, in the record of KEY ("route/a"). The node
+ * must not run. Exits 0 on success, or 1 with an error message. */
 #include "base/buffer.h"
 #include "store/records.h"
 

@@ -1,5 +1,5 @@
-/* Asks name servers, and reads what they say into text; for unit tests and for ask.c.
- * Written apart from the product's own code, so that both would have to be wrong alike.
+/* Builds DNS queries and decodes responses into text, for unit tests and ask.c. It
+ * shares no code with the product, so that the two are unlikely to share a bug.
  *
  *   sections   one record a line: "gw.test 20 A 10.0.0.1" */
 #ifndef GW_TESTS_LIB_DNS_READER_H
@@ -17,20 +17,20 @@ struct dns_asking {
     uint16_t id;
     const char *name, *type; /* "A", "SRV", or a number */
     unsigned class;          /* 0: IN */
-    unsigned edns;           /* bytes that may come; 0: no EDNS */
+    unsigned edns;           /* advertised payload size; 0: no EDNS */
     unsigned version;        /* of EDNS */
-    const char *subnet;      /* "10.0.0.0/24"; "0": tell nothing; NULL: none */
+    const char *subnet;      /* "10.0.0.0/24"; "0": empty prefix; NULL: no option */
     bool is_dnssec_ok;
 };
 
 struct dns_reading {
     uint16_t id, flags;
-    unsigned code; /* with the part in OPT */
+    unsigned code; /* including the extended bits in OPT */
     unsigned questions;
     bool is_cut, is_authoritative, has_edns;
     unsigned edns;
     char question[600];
-    char sections[3][8192]; /* answers, authority, more */
+    char sections[3][8192]; /* answer, authority, additional */
     unsigned counts[3];
     char subnet[80]; /* "10.0.0.0/24/16": with the scope */
     size_t size;
@@ -123,7 +123,7 @@ static inline unsigned dns_u32(const uint8_t *bytes)
     return dns_u16(bytes) << 16 | dns_u16(bytes + 2);
 }
 
-/* Moves *at behind it; the letters' case is kept. False: malformed. */
+/* Advances *at past the name, and preserves case. Returns false if it is malformed. */
 static inline bool dns_read_name(const uint8_t *bytes, size_t size, size_t *at, char *out)
 {
     size_t place = *at, used = 0;
@@ -174,7 +174,7 @@ static inline void dns_read_opt(const uint8_t *fields, const uint8_t *data, size
     }
 }
 
-/* What stands behind the type. */
+/* Decodes a record's data. */
 static inline bool dns_read_data(const uint8_t *bytes, size_t size, size_t at,
                                  size_t data_size, unsigned type, char *out, size_t room)
 {

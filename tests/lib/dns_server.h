@@ -1,4 +1,4 @@
-/* A name server for tests: answers from a text, one record a line.
+/* A name server for tests: answers from a text with one record per line.
  *
  *   app.test A 1 127.0.0.2             app.test AAAA 1 ::1
  *   _web._tcp.app.test SRV 1 10 5 8080 a.app.test       (priority weight port target)
@@ -8,9 +8,9 @@
  *                                      section; must follow the SRV records
  *   bad.test SERVFAIL     bad.test SILENT     bad.test GARBAGE
  *   bad.test SERVFAIL_AAAA     bad.test SILENT_AAAA     only for AAAA queries
- *   big.test TRUNCATE     by datagram it says only that there is more; its records by TCP
+ *   big.test TRUNCATE     sets TC over UDP; serves its records over TCP
  *
- * A name that is not there does not exist; one without records of the type has no data. */
+ * An unlisted name gets NXDOMAIN. A name without records of the type gets NODATA. */
 #ifndef GW_TESTS_LIB_DNS_SERVER_H
 #define GW_TESTS_LIB_DNS_SERVER_H
 
@@ -50,7 +50,7 @@ static void dns_put_name(struct dns_message *message, const char *name)
     dns_put(message, 0, 1);
 }
 
-/* The question's name; returns the place of its type, 0 when malformed. */
+/* Reads the question's name. Returns the offset of its type, or 0 if it is malformed. */
 static size_t dns_question(const uint8_t *query, size_t size, char *name)
 {
     size_t at = 12, used = 0;
@@ -76,7 +76,7 @@ static void dns_put_owner(struct dns_message *message, const char *owner)
         dns_put_name(message, owner);
 }
 
-/* One record of the zone, behind the question. False: not of this type. */
+/* Appends one record of the zone. Returns false if it is of another type. */
 static bool dns_record(struct dns_message *out, uint16_t type, const char *owner,
                        const char *kind, unsigned ttl, const char *data)
 {
@@ -122,7 +122,7 @@ static bool dns_record(struct dns_message *out, uint16_t type, const char *owner
     return false;
 }
 
-/* False: silence. */
+/* Returns false if no response is to be sent. */
 static bool dns_server_answer(const char *zone, const uint8_t *query, size_t size,
                               bool is_tcp, struct dns_message *out)
 {
@@ -192,7 +192,7 @@ struct dns_sockets {
     uint16_t port;
 };
 
-/* Both on one port of 127.0.0.1; 0: any. */
+/* Binds UDP and TCP to one port of 127.0.0.1. Port 0 picks a free one. */
 static bool dns_server_open(struct dns_sockets *sockets, uint16_t port)
 {
     for (int i = 0; i < 100; i++) {
@@ -238,7 +238,7 @@ static void dns_server_tcp(int fd, const char *zone)
     close(fd);
 }
 
-/* What has come within `wait_ms`, answered. Returns how many questions there were. */
+/* Answers the queries that arrive within `wait_ms`, and returns their number. */
 static unsigned dns_server_step(const struct dns_sockets *sockets, const char *zone,
                                 int wait_ms)
 {

@@ -1,7 +1,7 @@
-/* Prints the first N TCP ports of the loopback that are free, of SIZE from FROM:
- * freeport N FROM SIZE. Stories take FROM from a block of their own, below the kernel's
- * ephemeral range, and go through it once (tests/lib/cluster.sh): a port that was given
- * and is not bound yet is given to nobody else. */
+/* freeport N FROM SIZE: prints the first N free loopback TCP ports among the SIZE ports
+ * from FROM. Each end-to-end test has its own block below the kernel's ephemeral range
+ * and goes through it once (tests/lib/cluster.sh), so a port that is assigned but not
+ * yet bound is never assigned twice. */
 #include <arpa/inet.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -320,8 +320,9 @@ jepsen_contained() {
         echo "not ok jepsen: ended without its totals" >>"$results/containers.results"
 }
 
-# A Go program with its one module from the proxy. Its lines "ok CELL", "not ok CELL", "skip NEMESIS: REASON" are the
-# results, and the line that begins with JEPSEN is for scripts, as that of sim.
+# Builds the Go program, fetching its one dependency from the module proxy. It prints the results
+# as "ok CELL", "not ok CELL" and "skip NEMESIS: REASON". The line that begins with JEPSEN is for
+# scripts, like that of sim.
 jepsen_build() {
     (cd jepsen && go mod download) >"$results/go.log" 2>&1 || {
         result "skip jepsen: its module cannot be fetched: $(tail -n 1 "$results/go.log")"
@@ -358,7 +359,8 @@ step_jepsen() { jepsen_mix ${test_minutes:+--minutes "$test_minutes"}; }
 # About two minutes: faults of the network, of processes and of disks.
 step_jepsen_quick() { jepsen_mix --nemeses isolate-leader,partition-minority,bridge,lossy,kill,pause,disk-full,power-cut; }
 
-# Bugs in a build of their own, each under nemeses that bring it to light; not to find one is a failure.
+# Runs a separate build with injected bugs, each under nemeses that expose it. An undetected bug is
+# a failure.
 jepsen_plants() {
     test_build plants gwd gwctl || return 0
     while read -r plant nemeses; do

@@ -1,12 +1,12 @@
 # shellcheck shell=bash
-# Sourced by stories after cluster.sh: one node that lives through reloads and upgrades.
+# A single node for tests of reloads and upgrades. Source it after cluster.sh.
 #
-#   life_start WORKERS          founds and starts node 1, from a program of its own in $dir/bin
-#   life_settings WORKERS [DRAIN]  writes gwd.yaml anew; the node reads it after HUP, or the next process
-#   life_program FILE           puts another program in its place
-#   life_upgrade                USR2: true once another process holds the node, leads and is up; ${pid[1]} is its pid,
-#                               ${olds[@]} has those before
-#   life_ended PID…             they are gone
+#   life_start WORKERS             creates and starts node 1 from its own copy of gwd in $dir/bin
+#   life_settings WORKERS [DRAIN]  rewrites gwd.yaml; it is read on SIGHUP or by the next process
+#   life_program FILE              replaces that copy of gwd
+#   life_upgrade                   sends SIGUSR2; true once a new process runs the node, leads and is up;
+#                                  ${pid[1]} is its pid, and ${olds[@]} has the earlier ones
+#   life_ended PID…                true if these processes have exited
 olds=()
 
 life_settings() {
@@ -43,7 +43,8 @@ life_ended() {
     for i in "$@"; do ! kill -0 "$i" 2>/dev/null || return 1; done
 }
 
-# lacks_cpus COUNT: true, and said by skip, once the node has refused so many workers for its control group's share.
+# lacks_cpus COUNT: if the node rejected COUNT workers because of its cgroup CPU quota, reports a
+# skip and returns true.
 lacks_cpus() {
     grep -aq "more workers than the control group has CPUs.*\"workers\":$1," "${data[1]}.log" && skip "$1 workers" "the control group has fewer CPUs"
 }

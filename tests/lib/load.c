@@ -1,17 +1,18 @@
-/* Load for stories: keep-alive requests over a few connections to one gateway,
- * until a signal ends it; then one line on stdout says how it went:
+/* A load generator for end-to-end tests. It sends keep-alive requests over a few
+ * connections to one gateway until it gets a signal, then prints one line:
  *   {"requests":N,"failures":N,"maxMs":N,"p99Ms":N,"p99Us":N,"firstFailure":"..."}
- * A failure is whatever a user would notice: no connection, a reset, a time-out,
- * a status of 400 or more, or an answer of another route.
+ * A failure is anything that a user would notice: a failed connect, a reset, a timeout,
+ * a status of 400 or more, or a response from another route.
  *
  *   load HOST:PORT HOSTNAME PATH [CONNECTIONS [PAUSE_US [MARK [COUNT]]]]
- * PAUSE_US between requests of a connection; MARK must stand in every answer;
- * with COUNT it ends by itself after so many requests. With LOAD_CLOSE in the
- * environment each request has a connection of its own. LOAD_FROM is the address that the
- * first connection comes from, the others from those behind it. LOAD_TIMES names a file
- * that gets a line per tenth of a second in which a request began, "MS OK FAILED", MS since
- * 1970.
- */
+ *
+ * PAUSE_US is the pause between a connection's requests. MARK must appear in every
+ * response. With COUNT it exits after that many requests.
+ *
+ * Environment: LOAD_CLOSE uses a new connection for each request. LOAD_FROM is the
+ * source address of the first connection; the others use the following addresses.
+ * LOAD_TIMES names a file that gets a line "MS OK FAILED" (MS is Unix time) for each 100
+ * ms in which a request began. */
 #include <arpa/inet.h>
 #include <errno.h>
 #include <netinet/tcp.h>
@@ -40,7 +41,7 @@ static atomic_bool stopping;
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static uint64_t requests, failures, max_ms, wanted, buckets[BUCKETS];
 static char first_failure[200];
-static unsigned slots[SLOTS][2]; /* well, failed */
+static unsigned slots[SLOTS][2]; /* succeeded, failed */
 static uint64_t begun_us, begun_wall_ms;
 
 static uint64_t now_us(void)
@@ -94,7 +95,7 @@ static int dial(uint32_t number)
     return fd;
 }
 
-/* One exchange; NULL when all was well. *ret_open: the connection may be used again. */
+/* Makes one request. Returns NULL on success. *ret_open: the connection is reusable. */
 static const char *exchange(int fd, bool *ret_open, char *why, size_t why_size)
 {
     char in[65536];

@@ -1,5 +1,5 @@
-/* A name server on the loopback: names PORT FILE. The file is read again for every
- * question, so that a story changes names by writing it. See dns_server.h. */
+/* A name server on loopback: names PORT FILE. It reads the file for every query, so a
+ * test changes records by rewriting it. See dns_server.h for the format. */
 #include "tests/lib/dns_server.h"
 
 int main(int argc, char **argv)

@@ -1,20 +1,20 @@
-/* A rude visitor at a peer port.
+/* Sends malformed or unauthorized traffic to a peer port.
  *
  *   poke HOST:PORT HOW [DATA_DIR [LIMIT_MS]]
- *     random         64 KiB of chance instead of TLS
+ *     random         64 KiB of random bytes instead of TLS
  *     no-certificate TLS 1.3 as a peer, without a certificate
- *     foreign        the same with a certificate that nobody signed
+ *     foreign        the same with a self-signed certificate
  *     old            TLS 1.2
  *     no-alpn        TLS 1.3 that names no protocol
  *     oversized      with the certificate in DATA_DIR: the head of a 4 GiB frame
- *     unknown        … a frame of a type that there is not
- *     junk           … a frame of the hello's type, full of chance
+ *     unknown        … a frame of an unknown type
+ *     junk           … a frame of the hello's type, with random content
  *     half           … half a frame, then silence
- *     join-junk      as somebody who joins: a frame full of chance
+ *     join-junk      as a joining node: a frame with random content
  *     join-half      … half a frame, then silence
  *
- * Prints how many milliseconds after its last byte the other side closed. Exits 0
- * when it closed, 1 when it had not by the limit (8 s), 2 when nobody listens. */
+ * Prints how many milliseconds after its last byte the other side closed. Exits 0 when
+ * it closed, 1 when it had not by the limit (8 s), 2 when it cannot connect. */
 #include <arpa/inet.h>
 #include <openssl/err.h>
 #include <openssl/evp.h>
@@ -47,7 +47,7 @@ static void fill_random(unsigned char *out, size_t size)
             abort();
 }
 
-/* A certificate that only its own key has signed. */
+/* Uses a self-signed certificate. */
 static bool use_foreign(SSL_CTX *tls)
 {
     EVP_PKEY *key = EVP_PKEY_Q_keygen(NULL, NULL, "EC", "P-256");
@@ -86,7 +86,7 @@ static bool is(const char *a, const char *b)
     return strcmp(a, b) == 0;
 }
 
-/* Until the other side ends it: by a close, a reset or an alert. */
+/* Waits for a close, a reset or a TLS alert. */
 static int wait_for_close(int fd, uint64_t limit_ms)
 {
     uint64_t started_ms = now_ms();
@@ -131,7 +131,7 @@ int main(int argc, char **argv)
     }
     fill_random(noise, sizeof noise);
     if (is(how, "random")) {
-        /* Not by chance the head of a TLS record, which may claim to be long. */
+        /* Must not look like a TLS record header, which could announce a long record. */
         noise[0] = 0xff;
         send(fd, noise, sizeof noise, MSG_NOSIGNAL);
         return wait_for_close(fd, limit_ms);

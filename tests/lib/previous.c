@@ -1,7 +1,6 @@
-/* Linked into gwd-previous and gwctl-previous: the programs as an older version, for
- * stories of an upgrade. They read and write stored format 1 and do not know what came
- * after it, as far as that is on disk and on the wire. Takes the place of
- * store/format_version.c. */
+/* Linked into gwd-previous and gwctl-previous in place of store/format_version.c, to
+ * imitate an older version in upgrade tests. On disk and on the wire, these programs use
+ * stored format 1 and know nothing newer. */
 #include "store/format.h"
 
 const uint64_t format_spoken = FORMAT_OLDEST;

@@ -1,15 +1,14 @@
-/* Clients as they are found on the internet: they ask DNS where to go, try the next address
- * when one does not answer, and ask again once. For stories in which whole regions go.
+/* Simulates internet clients, for tests in which whole regions fail. Each resolves the
+ * gateway by DNS, tries the next address when one does not respond, and retries once.
  *
  *   roam SERVER[,SERVER…] ZONE PORT PATH [CLIENTS [PAUSE_MS]]
  *
- * SERVERs are name servers, ADDRESS:PORT, asked in turn. A client keeps its connection and
- * what it was told for the time that the answer says, and beyond it until a new answer is
- * there (RFC 8767). First answers are of all ages, as from a cache, so that whatever
- * happens finds some client about to ask anew. A connect takes a second at most, and so
- * does an answer. SIGTERM ends it; then there is a line per tenth of a second in which a
- * request began, "MS OK FAILED RETRIED LONGEST_MS", MS since 1970, and last a line for
- * people. */
+ * The SERVERs are name servers (ADDRESS:PORT), queried in turn. A client keeps its
+ * connection and its addresses for the TTL, and beyond it until a new DNS response
+ * arrives (RFC 8767). The first DNS responses have varied ages, as if cached, so that
+ * some client is always about to resolve again. Connects and responses time out after a
+ * second. On SIGTERM it prints a line "MS OK FAILED RETRIED LONGEST_MS" (MS is Unix
+ * time) for each 100 ms in which a request began, then a summary. */
 #include "tests/lib/dns_reader.h"
 
 #include <errno.h>
@@ -35,8 +34,8 @@ struct slot {
 struct client {
     struct in_addr addresses[ADDRESSES_MAX];
     unsigned count, at; /* of `addresses`: the one in use */
-    uint64_t ask_ms;    /* when what it was told is too old */
-    unsigned aged;      /* percent of the next answer's time that is over when it comes */
+    uint64_t ask_ms;    /* when the addresses expire */
+    unsigned aged;      /* percent of the next TTL that has already elapsed */
     int fd;             /* -1: no connection */
     unsigned server;
     int question_fd; /* -1: none is under way */
@@ -70,7 +69,7 @@ static bool is_ready(int fd, short events, int limit_ms)
     return poll(&poll_fd, 1, limit_ms) == 1;
 }
 
-/* ---- where to go ---- */
+/* ---- DNS resolution ---- */
 
 /* "gw.test 20 A 10.0.0.1", a line each. */
 static void take_addresses(struct client *client, char *lines)
@@ -108,7 +107,7 @@ static void ask(struct client *client)
         send(client->question_fd, question, size, 0);
 }
 
-/* Ends the question. Without an answer the next one goes to another server. */
+/* Finishes the query. If it got no response, the next one goes to another server. */
 static bool hear(struct client *client, int limit_ms)
 {
     struct dns_reading *reading = malloc(sizeof *reading);
@@ -139,7 +138,7 @@ static void resolve(struct client *client)
     }
 }
 
-/* ---- going there ---- */
+/* ---- requests ---- */
 
 static void hang_up(struct client *client)
 {
@@ -148,7 +147,7 @@ static void hang_up(struct client *client)
     client->fd = -1;
 }
 
-/* Goes where a new answer says, without waiting for it. */
+/* Follows a new DNS response, without waiting for one. */
 static void refresh(struct client *client)
 {
     if (client->fd < 0 || wall_ms() < client->ask_ms)
@@ -180,7 +179,7 @@ static bool dial(struct client *client)
     return false;
 }
 
-/* Any address it was told, from the one in use on; a fresh answer when none is left. */
+/* Tries each address, starting with the current one. Resolves again if all fail. */
 static bool reach(struct client *client)
 {
     for (unsigned round = 0; round < 2; round++) {
@@ -231,7 +230,7 @@ static bool exchange(struct client *client)
     return atoi(in + 9) < 500 || fail("status", in + 9);
 }
 
-/* After a failure the next try goes elsewhere, be it of this request or of the next. */
+/* After a failure, the retry or the next request uses another address. */
 static bool try_once(struct client *client)
 {
     if (exchange(client))

@@ -1,14 +1,15 @@
-/* Clients that hold on to a gateway by doing next to nothing.
+/* Slow clients that tie up a gateway's connections.
  *
  *   slow KIND COUNT ADDRESS:PORT FROM HOSTNAME PATH [PROTOCOL]
  *
- * KIND: head (a header that never ends, a byte at a time), body (a POST whose body
- * comes so), read (a GET whose answer is not read). FROM is the address they come from.
- * PROTOCOL: http (if none is given), https, or h2: HTTP/2 over TLS, where an answer is not
- * read by never opening the window of its stream.
- * COUNT connections, each opened again when the other side ends it, or its stream; until a
- * signal ends it all, then one line: {"opened":N,"refused":N,"ended":N}, where refused were
- * ended before they had sent anything that was taken. */
+ * KIND is head (an endless header, a byte at a time), body (a POST body, a byte at a
+ * time) or read (a GET whose response is never read). FROM is the source address.
+ * PROTOCOL is http (the default), https or h2 (HTTP/2 over TLS, where `read` never opens
+ * the stream's window).
+ *
+ * It keeps COUNT connections, and reopens each when the gateway closes it or its stream.
+ * On a signal it prints {"opened":N,"refused":N,"ended":N}. A refused connection was
+ * closed before any of its data was accepted. */
 #include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -23,7 +24,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#define TURN_MS 100 /* SLOW_TURN_MS in the environment: another */
+#define TURN_MS 100 /* SLOW_TURN_MS overrides it */
 
 enum kind { KIND_HEAD, KIND_BODY, KIND_READ };
 
@@ -31,7 +32,7 @@ struct visit {
     int fd; /* -1: none */
     SSL *tls;
     int turns;
-    uint8_t frame[9]; /* header of the one that comes */
+    uint8_t frame[9]; /* header of the incoming frame */
     unsigned frame_size, frame_left;
 };
 
@@ -40,7 +41,7 @@ static struct sockaddr_in target, from;
 static enum kind kind;
 static SSL_CTX *tls; /* NULL: plain */
 static bool is_h2;
-static char begun[1024]; /* what each says first */
+static char begun[1024]; /* the first bytes that each client sends */
 static size_t begun_size;
 
 static void on_signal(int number)
@@ -60,7 +61,7 @@ static bool parse(char *text, struct sockaddr_in *ret_address)
     return inet_pton(AF_INET, text, &ret_address->sin_addr) == 1;
 }
 
-/* ---- what is said first ---- */
+/* ---- the first bytes ---- */
 
 static void say(const void *bytes, size_t size)
 {
@@ -171,7 +172,7 @@ static bool says_goodbye(struct visit *visit, const uint8_t *bytes, size_t size)
     return false;
 }
 
-/* Whether the other side has ended it. One of HTTP/1 that reads looks without taking. */
+/* Whether the gateway has closed it. An HTTP/1 `read` client only peeks. */
 static bool is_over(struct visit *visit)
 {
     uint8_t bytes[16384];

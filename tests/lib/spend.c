@@ -1,15 +1,16 @@
-/* Calls to several gateways that share one limit, and how much of it they let through:
+/* Sends requests to several gateways that share one rate limit, and measures how many
+ * they admit.
  *
  *   spend PER_SECOND BURST SECONDS HOST:PORT=CALLS_PER_SECOND...
  *
- * One line on stdout at the end:
+ * At the end it prints one line:
  *   {"seconds":N,"admitted":N,"refused":N,"failed":N,"share":PERCENT,"peak":CALLS}
- * `share`: of PER_SECOND x SECONDS. `peak`: the most that was admitted in any window beyond
- * the window's rate; above BURST the limit was broken. A call that fails is made anew on
- * another connection.
+ * `share` is relative to PER_SECOND x SECONDS. `peak` is the largest excess over the
+ * rate in any window; a value above BURST means that the limit was violated. A failed
+ * request is retried on another connection.
  *
- * SIGUSR1 prints such a line of what came since the last, and SIGTERM ends it early.
- * Windows reach across lines. */
+ * SIGUSR1 prints such a line for the time since the previous one, and SIGTERM ends the
+ * run early. Windows span lines. */
 #include <arpa/inet.h>
 #include <netinet/tcp.h>
 #include <pthread.h>
@@ -25,7 +26,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#define CONNECTIONS 8 /* to each */
+#define CONNECTIONS 8 /* per gateway */
 #define SPANS_MAX   4000000
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
@@ -80,7 +81,7 @@ static int dial(const struct target *target)
     return -1;
 }
 
-/* The status; 0: no whole answer. */
+/* Returns the status, or 0 without a complete response. */
 static int call(int fd)
 {
     static const char request[] = "GET /spend HTTP/1.1\r\nHost: spend\r\n\r\n";
@@ -118,7 +119,7 @@ static void *run(void *argument)
         uint64_t at_us = now_us();
         if (at_us < next_us)
             usleep((useconds_t)(next_us - at_us));
-        else if (at_us > next_us + 200000) /* what could not be asked in time is not */
+        else if (at_us > next_us + 200000) /* skip requests that are overdue */
             next_us = at_us;
         next_us += step_us;
         if (fd < 0 && (fd = dial(target)) < 0) {
@@ -145,11 +146,11 @@ static int by_sending(const void *a, const void *b)
     return (left->sent_us > right->sent_us) - (left->sent_us < right->sent_us);
 }
 
-/* A window lasts from its first call's sending to its last answer: when between the two a
- * call was admitted is not known, and answers that were held up come in a heap. */
+/* A window lasts from its first request to its last response, because the exact time of
+ * admission is unknown and delayed responses arrive in bursts. */
 static double peak(void)
 {
-    double paid = 0, end = 0, most = 0; /* times, in calls' worth */
+    double paid = 0, end = 0, most = 0; /* times, in units of requests */
 
     qsort(spans, span_count, sizeof *spans, by_sending);
     for (size_t i = 0; i < span_count; i++) {

@@ -1,5 +1,6 @@
 #!/bin/sh
-# Runs one story and shows its results at once, whatever runs beside it: story.sh SECONDS RESULTS_DIRECTORY STORY
+# Runs one end-to-end test and prints its results in one piece, even if others run in parallel:
+# story.sh SECONDS RESULTS_DIRECTORY TEST
 set -u
 name=$(basename "${3%.sh}")
 begun=$(date +%s)

@@ -1,15 +1,15 @@
-/* How long a change takes to be served everywhere, on one clock and without the
- * cost of a process per look.
+/* Measures how long a change takes to be served by all gateways, on one clock and
+ * without starting a process per poll.
  *
  *   until [-l LIMIT_MS] HOSTNAME PATH STATUS HOST:PORT... -- COMMAND...
  *
- * Connects to every gateway, runs COMMAND, and from then on asks each for PATH in
- * turn over its kept connection, a round every half millisecond, until each has
- * answered STATUS. Prints {"ms":M,"afterExitMs":A,"commandMs":C,"exit":E}: M from
- * the start of COMMAND until the last gateway served it; A from the end of COMMAND
- * (negative: served before it ended). Exits 0 when all serve and COMMAND did 0;
- * 1 past the limit (10 s), 3 when COMMAND failed. A gateway that is not up yet is
- * dialled again. COMMAND's stdout goes to stderr. */
+ * Connects to every gateway, runs COMMAND, and from then on asks each for PATH in turn
+ * over its kept connection, a round every half millisecond, until each has answered
+ * STATUS. Prints {"ms":M,"afterExitMs":A,"commandMs":C,"exit":E}: M from the start of
+ * COMMAND until the last gateway served it; A from the end of COMMAND (negative: served
+ * before it ended). Exits 0 when all serve and COMMAND exited with 0; 1 past the limit
+ * (10 s), 3 when COMMAND failed. A gateway that is not up yet is dialled again.
+ * COMMAND's stdout goes to stderr. */
 #include <arpa/inet.h>
 #include <netinet/tcp.h>
 #include <stdbool.h>
@@ -53,7 +53,7 @@ static void gateway_dial(struct gateway *gateway)
     gateway->fd = fd;
 }
 
-/* The status of one exchange; 0 when there was none. */
+/* Makes one request. Returns its status, or 0 without a response. */
 static int gateway_ask(struct gateway *gateway, const char *request)
 {
     char in[65536], *end = NULL;

@@ -2,10 +2,11 @@
 # Compares every #include with the layers and libraries of docs/internals/architecture.md.
 #
 #   layers.sh [DIRECTORY]      check a work tree (default: this one); one line per violation, exit 1 if there is any
-#   layers.sh --self-test      plant violations in a copy and see that each is found
+#   layers.sh --self-test      inject violations in a copy and see that each is found
 #
-# The table is a fenced block of that page, so there is only one copy of it. The check also fails if the table has a
-# cycle, if a folder has more than 55 source files, or if an entry of layer-exceptions.txt is no longer needed.
+# The table is a fenced block of that page, so there is only one copy of it. The check also fails
+# if the table has a cycle, if a folder has more than 55 source files, or if an entry of
+# layer-exceptions.txt is no longer needed.
 set -eu
 export LC_ALL=C
 here=$(cd "$(dirname "$0")" && pwd)
