@@ -1,10 +1,12 @@
 #!/bin/bash
-# restart.sh: how long after its start a node serves again, by how many routes it has; `./run bench restart` calls it.
+# restart.sh: measures how long a node takes to serve after a restart, by number of routes. Run by
+# `./run bench restart`.
 #
 #     GW_BIN=DIR tests/bench/restart.sh [ROUTES…]
 #
-# A cluster of one, so that nobody helps. It is killed (-9) and started GW_ROUNDS (5) times; counted from the start of
-# the process until its proxy answers by the last route. Nothing is judged.
+# The cluster has one node, so no peer helps. It is killed (-9) and started GW_ROUNDS (5) times.
+# The time runs from the start of the process until its proxy serves the last route. No figure has
+# a limit.
 set -u
 here=$(cd "$(dirname "$0")" && pwd)
 export GW_BIN=${GW_BIN:?GW_BIN names the directory of gwd and gwctl} GW_ROOT=${here%/tests/bench}

@@ -1,21 +1,22 @@
 #!/bin/bash
-# sut.sh: the product as a system under test of a benchmark harness that knows nothing of it.
+# sut.sh: adapts the product to a generic benchmark harness, as the system under test.
 #
 #     GW_BIN=DIR sut.sh prepare    makes a cluster of one and its configuration in $BENCH_DIR
-#     GW_BIN=DIR sut.sh run        becomes gwd; the configuration is applied beside it
+#     GW_BIN=DIR sut.sh run        execs gwd; the configuration is applied beside it
 #     GW_BIN=DIR sut.sh reload     applies what has changed: where /canary goes
 #
-# The harness gives BENCH_DIR (scratch), BENCH_PORT and BENCH_ORIGIN_PORT (ten backends from there on), and may give
+# The harness gives BENCH_DIR (scratch), BENCH_PORT and BENCH_ORIGIN_PORT (ten backends from there
+# on), and may give
 #   BENCH_MODE      base: all to the first backend, /canary to backend BENCH_CANARY
 #                   routes: the file BENCH_ROUTES has a line for each: host, prefix, backend
-#                   policy: a rate limit per client, a header more each way, an access log
-#                   guard: an API key ($BENCH_API_KEY), who may, a rate for each consumer that the cluster shares
+#                   policy: a rate limit per client, one added header in each direction, an access log
+#                   guard: an API key ($BENCH_API_KEY), authorization, a cluster-wide rate limit per consumer
 #                   observe: an access log, and 5 % of requests traced, to the last backend
 #                   ha: the three servers BENCH_HA_PORTS, with retries
 #   BENCH_TLS_PORT, BENCH_CERT, BENCH_KEY   a listener with TLS as well, for HTTP/2 and HTTP/1.1
 #   BENCH_WORKERS   1
-# What of TLS and policies this build's `apply` refuses, stands in $BENCH_DIR/refused; then the rest is served. The file
-# $BENCH_DIR/applied says that all has been said.
+# TLS or policy resources that this build's `apply` rejects are listed in $BENCH_DIR/refused, and
+# the rest is served. The file $BENCH_DIR/applied appears when the configuration is complete.
 set -eu
 bin=${GW_BIN:?GW_BIN names the directory of gwd and gwctl}
 dir=${BENCH_DIR:?} port=${BENCH_PORT:?} origin=${BENCH_ORIGIN_PORT:?}

@@ -1,17 +1,17 @@
-/* How long after a write is answered each node shows it.
+/* Measures the time from a write's acknowledgement until each node shows it.
  *
  *   visible WRITER [--rate N] [--seconds S] -- ADMIN,PROXY[,NETNS]...
  *
- * WRITER and ADMIN are paths of admin sockets, PROXY is HOST:PORT, reached in the network
- * namespace NETNS. N times a second, 100 at most, the route `probe` gets a new target; from
- * its answer on, which comes when a majority has it, every node is asked again and again:
+ * WRITER and ADMIN are paths of admin sockets, PROXY is HOST:PORT, reached in the
+ * network namespace NETNS. N times a second, 100 at most, the route `probe` gets a new
+ * target; once a majority has it and it is acknowledged, every node is polled:
  *
- *   visible  the stale read of its admin API tells the revision, or a later one
+ *   visible  the stale read of its admin API returns the revision, or a later one
  *   served   its proxy redirects to the new target
  *
- * Prints a line of JSON a node, and one of the last node to follow (`all`), in ms from the
- * answer; a node that shows it before the client has the answer counts as 0. Exit 1 when
- * something was not seen within 5 s, or not answered. One thread, poll. */
+ * Prints one JSON line per node, and one for the last node to follow (`all`), in ms from
+ * the acknowledgement; a node that shows it earlier counts as 0. Exit 1 when something
+ * was not seen within 5 s, or not acknowledged. One thread, poll. */
 #include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>

@@ -1,13 +1,15 @@
 #!/bin/bash
-# visible.sh: how long after its answer a write is visible, and served, on every node; `./run bench visible` calls it.
+# visible.sh: measures the time from a write's acknowledgement until it is visible and served on
+# every node. Run by `./run bench visible`.
 #
 #     GW_BIN=DIR tests/bench/visible.sh [MS…]
 #
-# Without MS three nodes on loopback; then three regions with MS of round trip between each two (40 100 150), in the lab's
-# network namespaces, where the machine has them. Each at 1, 50 and 500 writes a second. 50 of them a second at most are
-# probes (visible.c), the others change other objects. `visible`: the node's own reads show it. `served`: its proxy does
-# by it. Counted from the answer at the leader, which comes when a majority has the write on disk. Nothing is judged.
-# GW_SECONDS (10) says how long at each rate.
+# Without MS, it runs three nodes on loopback, then three regions with round trips of 40, 100 and
+# 150 ms in the lab's network namespaces, if available. Each setup runs at 1, 50 and 500 writes per
+# second for GW_SECONDS (10). At most 50 writes per second are probes (visible.c); the others
+# change other objects. `visible` means that the node's local reads show the write, and `served`
+# that its proxy uses it. Times start at the leader's response, which is sent when a majority has
+# the write on disk. No figure has a limit.
 set -u
 here=$(cd "$(dirname "$0")" && pwd)
 export GW_BIN=${GW_BIN:?GW_BIN names the directory of gwd and gwctl} GW_ROOT=${here%/tests/bench}

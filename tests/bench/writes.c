@@ -1,18 +1,18 @@
-/* Writes for benchmarks: the same client for the product's admin API and for etcd's
+/* The write client of the benchmarks, for both the product's admin API and for etcd's
  * JSON gateway, one small value a write, over keep-alive connections that each have one
  * write under way.
  *
  *   writes gw|etcd HOST:PORT|unix:PATH[,...] [--connections N] [--seconds S] [--warm S]
  *          [--keys N] [--first N] [--count N] [--rate N] [--bytes N]
  *
- * gw    PUT /v1/resources/policy/bench-K, whose spec is 100 bytes of JSON, or N
- * etcd  POST /v3/kv/put, whose value is as many
+ * gw    PUT /v1/resources/policy/bench-K, whose spec is 100 bytes of JSON, or N etcd
+ * POST /v3/kv/put, with a value of the same size
  *
  * K is drawn from N keys, or with --count counted up from --first, each once. Every
- * value differs, since a write that changes nothing costs no agreement. With --rate the
- * writes begin on a schedule of so many a second, and a late answer makes those behind it
- * late too: latency counts from the schedule. Prints one line of JSON; exit 1 when a
- * write failed. One thread, epoll. */
+ * value differs, since a write that changes nothing needs no consensus. With --rate the
+ * writes begin on a schedule of N per second, and a late response delays those behind
+ * it: latency counts from the schedule. Prints one line of JSON; exit 1 when a write
+ * failed. One thread, epoll. */
 #include "base/rng.h"
 #include "pki/base64.h"
 

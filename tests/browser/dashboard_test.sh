@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
-# An operator opens the dashboard in Chromium: logs in, sees traffic, sees an upstream being cut off and why, asks where a
-# request goes. What is written as markup stays text, and the page may look and nothing else.
+# The dashboard in Chromium: an operator logs in, sees traffic, sees an upstream being ejected and
+# why, and looks up a request's route. Markup in names is shown as text, and the page has read-only
+# access.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 . "$GW_ROOT/tests/lib/browser.sh"

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Chromium, without a window, loads a page through a gateway, and the page tells what it met: its resources by HTTP/2 over
-# TLS, a WebSocket, and calls to another host that the gateway has to allow first.
+# Headless Chromium loads a page through a gateway, and the page reports its results: resources
+# over HTTP/2 with TLS, a WebSocket, and cross-origin requests that the gateway has to allow first.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 . "$GW_ROOT/tests/lib/certs.sh"

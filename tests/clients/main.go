@@ -1,9 +1,8 @@
-// Command clients speaks through a gateway with the libraries that people use:
-// gRPC's own, a WebSocket library, Go's HTTP/2. It also is what stands behind
-// the gateway: an origin that answers them.
+// Command clients sends requests through a gateway with common libraries: gRPC, a WebSocket
+// library and Go's HTTP/2. It also provides the upstream for them.
 //
-// It prints one line per result, as tests/lib/tap.sh has them, so that a story
-// can pass its output on.
+// It prints one line per result in the format of tests/lib/tap.sh, so that an end-to-end
+// test can pass its output on.
 package main
 
 import (

@@ -1,12 +1,12 @@
 # shellcheck shell=bash
-# Sourced by stories of containers after tests/lib/tap.sh and tests/lib/cluster.sh: docker-compose.yml as it stands,
-# under a project name of the story's own and with any free loopback ports instead of the usual ones.
+# The fixture of the container tests: runs docker-compose.yml unchanged, with the test's own
+# project name and free loopback ports. Source it after tests/lib/tap.sh and tests/lib/cluster.sh.
 #
 #   docker_open [FILE]           as cluster_open, with docker-compose.yml or FILE of the work tree; everything of the
-#                                project is removed when the story ends
+#                                project is removed when the test ends
 #   dc ARGS…                     compose, v2 or 1.29
-#   dc_up [SERVICE…]             up -d, then look where everything is
-#   here I…                      where nodes are now: a container gets new ports with every start
+#   dc_up [SERVICE…]             up -d, then looks up the ports
+#   here I…                      looks up the nodes' ports: a container gets new ports with every start
 #   gw, at, fetch, leader, in_sync, …   of cluster.sh, for node I of the containers eu-1, us-1, ap-1, eu-2, us-2
 #   state I FORMAT               docker inspect of node I's container
 # GW_IMAGE is the image.

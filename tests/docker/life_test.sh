@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# A life in containers: up by one command, hardened as it says, written to and served by all, stopped gracefully, killed,
-# replaced one node at a time, taken down and brought up again.
+# The lifecycle of a container cluster: start with one command, hardening, writes served by all
+# nodes, graceful stop, kill, rolling replacement, and a full down and up.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 . "$GW_ROOT/tests/docker/cluster.sh"

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Profile obs of docker-compose.yml: Prometheus reads every node and answers questions about them.
+# The obs profile of docker-compose.yml: Prometheus scrapes every node and answers queries about
+# them.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 . "$GW_ROOT/tests/docker/cluster.sh"

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Three regions in containers, as deploy/compose/three-region.yaml has them: up by one command, served from everywhere
-# over the distances it says, and still so with any node killed; drills say the same.
+# The three regions of deploy/compose/three-region.yaml start with one command and serve from every
+# region with the configured latencies, also with any one node killed. Drills report the same.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 . "$GW_ROOT/tests/docker/cluster.sh"

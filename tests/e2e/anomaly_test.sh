@@ -2,7 +2,7 @@
 # Anomaly detection: routes learn a traffic baseline, then a different client floods each one. A
 # flood raises an event. Once two nodes report it, the client gets 429 or a ban, as the route
 # specifies.
-# long: it waits for steps of five seconds, with few calls
+# long: it waits for steps of five seconds, with few requests.
 # threads: workers count clients together, and control takes the counts.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # A change applied at a follower is served by all three nodes. Applying it again changes nothing.
-# threads: snapshots that change under load.
+# threads: runtime configs that change under load.
 # quick: configuration changes.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Load balancing and fallbacks, from YAML to the wire: hash keys, cookies, canaries, bulkheads, an
 # unavailable service, a closed route, mirroring and CORS.
-# threads: workers and the board.
+# threads: workers and the health state.
 # quick: load balancing.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"

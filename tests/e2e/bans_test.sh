@@ -2,7 +2,7 @@
 # A client that guesses keys is banned: immediately on one node, and on all nodes once two report
 # it. Other clients are unaffected, neverBan takes precedence, an operator can lift a ban, and a
 # ban survives a restart.
-# threads: workers count failures together, and take who is banned from control.
+# threads: workers count failures together, and get the ban list from control.
 # quick: bans.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"

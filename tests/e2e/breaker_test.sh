@@ -2,7 +2,7 @@
 # Three nodes of one region agree on an upstream's breaker. When the upstream dies it gets no
 # requests, and when it returns its traffic ramps up in steps. Neither one node that cannot reach
 # it nor one client whose requests all fail opens the breaker for the others.
-# threads: health, workers and the board.
+# threads: health, workers and the health state.
 # long: it waits for breakers to open and close.
 # quick: circuit breakers and health checks.
 . "$GW_ROOT/tests/lib/tap.sh"

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # DNS discovery: endpoints are added, removed and moved without a failed request, a failing name
 # server changes nothing, a starting node resolves first, and an idle cluster writes nothing.
-# threads: names looked up beside calls.
+# threads: names looked up beside requests.
 # quick: endpoints by DNS.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"

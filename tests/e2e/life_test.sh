@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # No request fails during reloads, upgrades by socket handover, changes of the worker count, added
 # and removed Listeners, or a failed upgrade.
-# threads: snapshots and workers come and go.
+# threads: runtime configs and workers come and go.
 # quick: reloads and binary upgrades.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"

@@ -2,7 +2,7 @@
 # Cluster-wide rate limits with two nodes in eu and one in us: `gwctl limits`, per-region limits, a
 # region's fixed share and shorter leases. An isolated node admits its region's share, but nothing
 # under a strict limit.
-# long: it waits for leases, with few calls
+# long: it waits for leases, with few requests.
 # quick: rate limits.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"

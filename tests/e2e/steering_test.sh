@@ -2,7 +2,7 @@
 # DNS steering: every node answers for the cluster's zone with healthy gateways, nearest first. A
 # gateway that is killed, draining, removed or has no weight is left out until it returns. Load
 # balancers get the same information.
-# threads: the answering thread and control.
+# threads: the DNS responder and control.
 # quick: DNS steering.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"

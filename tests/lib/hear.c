@@ -1,10 +1,10 @@
-/* A receiver of webhooks and of traces: keeps what it is told.
+/* A receiver of webhooks and traces that records every request.
  *
  *   hear PORT FILE
  *
- * Each request's head and body go to FILE, followed by a line "--". The answer is what the
- * file FILE.status says, 200 without one; "hang": none at all. One connection at a time,
- * but for those that hang. */
+ * Each request's head and body go to FILE, followed by a line "--". The response status
+ * is read from FILE.status (default: 200); "hang" means no response. It serves one
+ * connection at a time, apart from those that hang. */
 #include <arpa/inet.h>
 #include <signal.h>
 #include <stdio.h>
@@ -15,7 +15,7 @@
 
 #define REQUEST_MAX (8 << 20)
 
-/* Returns its size, once the body is whole; 0: it never was. */
+/* Returns the request's size once the body is complete, or 0 if it never is. */
 static size_t read_request(int fd, char *bytes)
 {
     size_t size = 0;

@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# An issuer of tokens for stories: a key of its own, its JWKS, and tokens that say what a story wants.
+# A JWT issuer for end-to-end tests: signing keys, their JWKS, and tokens with any claims.
 #
 #   issuer_key NAME            makes NAME.pem, with kid NAME
 #   issuer_jwks NAME…          prints the document with those keys

@@ -8,7 +8,7 @@ total_passed=0 total_failed=0 total_skipped=0
 sim_line= test_jepsen_line=
 test_jobs=$(nproc 2>/dev/null || echo 2)
 
-# Results of one kind: a fresh directory below build/results.
+# Creates a fresh directory below build/results for one kind of test.
 results_new() { # KIND
     results=$root/build/results/$1
     rm -rf "$results"
@@ -48,7 +48,7 @@ test_build() {
     return 1
 }
 
-# The programs in a directory, but nothing that is not one.
+# Lists the executable files in a directory.
 programs_in() { find "$1" -maxdepth 1 -type f -perm -u+x ! -name '*.so' 2>/dev/null | sort; }
 
 # Each test file runs as a process of its own. Most wait for sockets and timers, so more run at once than there are cores.
@@ -67,10 +67,10 @@ jobs_per_core() { # PRESET
     esac
 }
 
-# Kept schedules first, then seeds; then, with --plants, whether each planted bug is found. A seed that fails is named
-# by its number, which `./run test sim --seed N` replays; the shortest schedule known that fails is in the log and in
-# build/results/sim. The line that begins with SIM is for scripts; it stands directly before the last line of
-# `./run test`.
+# Saved schedules first, then seeds; then, with --plants, whether each injected bug is found. A
+# seed that fails is named by its number, which `./run test sim --seed N` replays; the shortest
+# schedule known that fails is in the log and in build/results/sim. The line that begins with SIM
+# is for scripts; it stands directly before the last line of `./run test`.
 run_sim() { # PRESET ARGUMENTS...
     sim=build/$1/tests/sim/sim
     shift
@@ -92,7 +92,7 @@ run_sim() { # PRESET ARGUMENTS...
     sed 's/^/  /' "$results/sim.results"
 }
 
-# Rates that the cluster shares have a simulator of their own, since no log is needed to judge them.
+# Cluster-wide rate limits have their own simulator, because checking them needs no Raft log.
 run_sim_quota() { # PRESET ARGUMENTS...
     program=build/$1/tests/sim/sim_quota
     shift
@@ -127,7 +127,7 @@ walk_fields() { # NAME [OPTION]
     [ "$status" = 0 ] || grep -q '^not ok' "$results/$1.results" || result "not ok $1: ended with status $status"
 }
 
-# Two functions of one name in two libraries are no error to the linker: it takes the first that it meets.
+# The linker accepts two functions of the same name in two libraries, and uses the first.
 one_name_each() { # PRESET
     # shellcheck disable=SC2046 # names without spaces
     twice=$(nm -A --defined-only $(find "build/$1" -name 'libgw_*.a' ! -name '*_planted.a') 2>/dev/null |
@@ -164,7 +164,7 @@ step_e2e_quick() { run_e2e release e2e_quick; }
 step_e2e_rest() { run_e2e release e2e_rest; }
 step_e2e_unsanitized() { run_e2e release e2e_unsanitized; }
 
-# Reports of a sanitizer go to files, so that a report of a gwd that a story started is found whatever the story says.
+# Sanitizer reports go to files, so that a report from any gwd is found whatever the test's result.
 sanitizer_reports() {
     for report in "$results"/report.*; do
         [ -f "$report" ] || continue
@@ -283,7 +283,7 @@ step_package() {
     scripts_in package | run_scripts release 900 1
 }
 
-# Why there can be no containers here; nothing where there can.
+# Prints why containers cannot run here, or nothing if they can.
 docker_lacks() {
     command -v docker >/dev/null 2>&1 || { echo "docker is not installed"; return; }
     docker info >/dev/null 2>&1 || { echo "no engine answers (docker info)"; return; }
@@ -311,7 +311,7 @@ step_docker() {
     unset GW_IMAGE
 }
 
-# A short mix of jepsen over containers; more of it by hand: build/jepsen/jepsen --image.
+# A short Jepsen run in containers. For a longer one, run build/jepsen/jepsen --image.
 jepsen_contained() {
     test_build release tests/lab/all && jepsen_build || return 0
     run_jepsen containers release 300 --image "$GW_IMAGE" --nemeses isolate-leader,bridge,kill

@@ -1,4 +1,4 @@
-/* What must hold, looked at after every event that could break it. */
+/* Invariants, checked after every event that could break them. */
 #include "tests/sim/sim.h"
 
 #include "base/hash.h"

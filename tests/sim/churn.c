@@ -1,7 +1,6 @@
-/* Members come and go: an operator with one wish at a time, whose commands are a
- * session's like any client's, and the roster on whoever leads, asked as the member
- * of the product asks it. Machines join by a token, and are refused at every link
- * once their record is gone. */
+/* Membership changes. A simulated operator makes one change at a time, through a session
+ * like any client. The leader runs the membership planner as the product's member does.
+ * Machines join with a token, and all links reject them once their record is removed. */
 #include "tests/sim/health.h"
 
 #include "raft/fsm/node_record.h"

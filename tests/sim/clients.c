@@ -1,14 +1,14 @@
-/* Clients: each asks one thing at a time, and again until it is told.
+/* Simulated clients. Each has one operation in flight, and retries until it gets a
+ * result.
  *
- * A client's own key has one writer, so what an answer must be is known: a write says
- * which revision its key must have, so one applied twice, or acknowledged and then
- * lost, fails its own precondition the next time, and both are seen at once.
- * Registers and multi-key transactions are everybody's; history.c judges them. A
- * write without an answer is sent again under the same sequence of its session, to
- * whatever node leads by then. A read is a barrier, then a look at the node's
- * committed state; it must not be older than any write acknowledged before it was
- * asked for. A third of the reads are a follower's, which asks the leader what it must
- * have visible, and waits for that. */
+ * A client's own key has one writer, so the correct result is known. Each write requires
+ * a specific revision of its key, so a write that was applied twice, or acknowledged and
+ * then lost, fails the next precondition. Registers and multi-key transactions are
+ * shared, and history.c checks them. A write without a response is resent to the current
+ * leader with the same session sequence number. A read is a barrier followed by a read
+ * of the node's committed state, and must not be older than any write acknowledged
+ * before it began. A third of the reads go to a follower, which gets a read index from
+ * the leader and waits for it. */
 #include "tests/sim/health.h"
 
 #include <stdio.h>

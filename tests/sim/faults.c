@@ -1,5 +1,5 @@
-/* What goes wrong, kind by kind: how it begins, and how it ends. What lasts on the
- * network is network.c's. A kind that cannot strike now does not, and is not counted. */
+/* How each kind of fault begins and ends. Lasting network faults are in network.c. A
+ * fault that does not apply at its time is skipped and not counted. */
 #include "tests/sim/health.h"
 
 #include <raft.h>

@@ -1,4 +1,4 @@
-/* A machine's part: what node/health does in the product, ten times a second. */
+/* Each machine's equivalent of node/health in the product, run ten times a second. */
 #include "tests/sim/health.h"
 
 #include "raft/fsm/node_record.h"

@@ -1,17 +1,17 @@
-/* Services, their upstreams, what is wrong with those, and what the cluster makes of it.
+/* Simulated Services, faults of their upstreams, and the cluster's verdicts about them.
  *
- * Each machine observes by the product's own observer, and whoever leads judges by the
- * product's judge; acts go through the log into the real state machine. What is simulated
- * is the world outside: upstreams, calls, checks. It knows the truth, so it can tell a
- * verdict that is wrong from one that is right.
+ * Each machine runs the product's observer, and the leader runs the product's arbiter;
+ * actions go through the log into the real state machine. Upstreams, requests and health
+ * checks are simulated. The simulator knows their true state, so it can detect a wrong
+ * verdict.
  *
- *   health.c         a machine: follows records, tells, asks, judges, proposes
- *   upstreams.c      the world: who reaches what, calls, probes on their way
+ *   health.c         a machine: follows records, reports, probes, decides, proposes
+ *   upstreams.c      reachability, requests and probes in flight
  *   regions.c        which regions take traffic
- *   way.c            the way out of a region
+ *   way.c            a region's egress path
  *   routes.c         two routes of one Service
  *   served.c         a healthy upstream is served within a bound after faults end
- *   health_checks.c  what must hold of every change of a verdict */
+ *   health_checks.c  invariants of every change of a verdict */
 #ifndef GW_TESTS_SIM_HEALTH_H
 #define GW_TESTS_SIM_HEALTH_H
 

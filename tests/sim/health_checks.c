@@ -1,5 +1,5 @@
-/* What must hold of every change of a verdict, judged by the truth, which no machine has.
- */
+/* Invariants of every verdict change, checked against the true state, which no machine
+ * knows. */
 #include "tests/sim/health.h"
 
 #include "raft/fsm/node_record.h"

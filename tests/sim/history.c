@@ -1,4 +1,4 @@
-/* Multi-key transactions: their revisions are an order, so it only has to be tried. */
+/* Checks multi-key transactions. Their revisions give an order, so no search is needed. */
 #include "tests/sim/history.h"
 
 #include <stdio.h>

@@ -1,10 +1,10 @@
-/* What clients asked and were told, and whether one order explains it all.
+/* The history of client operations, and the checks that one order explains it.
  *
- * Registers are single keys that everybody reads, writes and compares-and-sets; each
- * of their histories must be linearizable (linear.c). Multi-key transactions and
- * reads are judged by the revisions they were told: replayed in that order, every read
- * saw exactly what was there, and no revision is older than what was known when it
- * was asked for. Values are unique: each is the number of the operation that wrote it. */
+ * Registers are single keys that all clients read, write and compare-and-set. Each
+ * register's history must be linearizable (linear.c). Multi-key transactions and reads
+ * are replayed in the order of the revisions that they returned: every read must match
+ * the replayed state, and no revision may be older than one known when the operation
+ * began. Values are unique: each is the number of the operation that wrote it. */
 #ifndef GW_TESTS_SIM_HISTORY_H
 #define GW_TESTS_SIM_HISTORY_H
 

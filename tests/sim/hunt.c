@@ -1,8 +1,8 @@
-/* Runs in processes, two or more at a time, and what to do about one that fails.
+/* Runs simulations in parallel processes, and shrinks the schedule of one that fails.
  *
  * Shrinking takes faults away, half of them at first, then ever fewer at a time, and
- * keeps what still fails [Zeller, "Yesterday, my program worked", 1999]. What is left
- * is printed as a schedule, which replays by itself. */
+ * keeps what still fails [Zeller, "Yesterday, my program worked", 1999]. What is left is
+ * printed as a schedule, which replays by itself. */
 #include "tests/sim/hunt.h"
 
 #include "base/time.h"

@@ -1,4 +1,4 @@
-/* Many runs, a process each: over seeds, over kept schedules, over planted bugs. */
+/* Runs many simulations, one process each: over seeds, saved schedules or injected bugs. */
 #ifndef GW_TESTS_SIM_HUNT_H
 #define GW_TESTS_SIM_HUNT_H
 

@@ -1,10 +1,10 @@
-/* Is there an order? Wing and Gong's search with Lowe's memory of what was tried.
+/* The linearizability checker: Wing and Gong's search with Lowe's memoization.
  *
- * Calls and returns stand in a list by time. The search takes any call before the
- * first return, if the register allows its answer, and goes on without it; at a return
- * it goes back to what it chose last. A set of (operations taken, value) keeps it from
- * trying the same twice; the set of operations is kept as the xor of a hash each, so a
- * collision, one in 2^64, could hide a violation but never make one up. */
+ * Calls and returns are listed by time. The search picks any call before the first
+ * return whose result the register allows, and continues without it. At a return it
+ * backtracks. A set of (operations taken, value) prevents repeated work. The set of
+ * operations is stored as the xor of their hashes, so a collision (one in 2^64) could
+ * hide a violation but never report a false one. */
 #include "tests/sim/history.h"
 
 #include <assert.h>

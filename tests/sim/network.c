@@ -1,5 +1,5 @@
-/* Who hears whom, how late, and how often. Links of the product are ordered and
- * whole; half of the runs keep that order, the others do not. */
+/* Message delivery: reachability, delay and duplication. The product's links are ordered
+ * and reliable; half of the runs keep that order, and the others do not. */
 #include "tests/sim/sim.h"
 
 #include "raft/replica/wire.h"

@@ -1,5 +1,5 @@
-/* Bugs planted on purpose: a search that finds nothing proves nothing, unless it finds
- * these. Guards are taken away by the replica's own option. */
+/* Injected bugs. A search that finds nothing is meaningful only if it finds these.
+ * Guards are disabled through the replica's own option. */
 #include "tests/sim/hunt.h"
 
 #include <stdio.h>

@@ -1,6 +1,6 @@
-/* Which regions take traffic. Once a second whoever leads looks who hears whom and what is
- * out where, and proposes what it saw when something follows from it, as
- * node/control/region does in the product. */
+/* Which regions take traffic. Once a second the leader collects reachability and
+ * ejections, and proposes its observations if they change anything, as the product's
+ * control plane does. */
 #include "tests/sim/health.h"
 
 #include "raft/fsm/regions.h"

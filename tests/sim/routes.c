@@ -1,7 +1,7 @@
-/* The two routes of the first Service. Regular requests use the first. Some poison faults
- * make the second fail for all clients, which must not affect the first.
+/* The two routes of the first Service. Regular requests use the first. Some poison
+ * faults make the second fail for all clients, which must not affect the first.
  *
- * The judge does not know these keys, so each node opens them for itself. */
+ * The arbiter does not know these keys, so each node opens them for itself. */
 #include "tests/sim/health.h"
 
 static const struct slice names[HEALTH_ROUTES] = {SLICE("s0:shop"), SLICE("s0:reports")};

@@ -1,8 +1,8 @@
 /* A table of the simulated disk: rows in key order, in leaves that versions share.
  *
- * A version that somebody else holds too is never changed: a writer copies the list
- * of leaves, and then the one leaf it writes to. So a transaction costs what it
- * writes, not what the table holds. One thread. */
+ * A shared version is never changed: a writer copies the list of leaves, and then the
+ * one leaf it writes to. So a transaction costs what it writes, not what the table
+ * holds. One thread. */
 #ifndef GW_TESTS_SIM_ROWS_H
 #define GW_TESTS_SIM_ROWS_H
 

@@ -1,9 +1,8 @@
-/* What goes wrong in a run, and when; drawn from a seed, or read from a file.
+/* The faults of a run and their times, generated from a seed or read from a file.
  *
- * A fault names machines by slot; 0 is whoever leads when it strikes. Its `amount` is
- * a number that each kind reads in its own way, so that any number will do. Faults
- * know nothing of each other: one can be taken out and the rest stays as it was,
- * which is what shrinking needs. */
+ * A fault names machines by slot; 0 means the leader at that time. Each kind interprets
+ * `amount` in its own way, and accepts any number. Faults are independent: removing one
+ * leaves the rest unchanged, which shrinking relies on. */
 #ifndef GW_TESTS_SIM_SCHEDULE_H
 #define GW_TESTS_SIM_SCHEDULE_H
 

@@ -2,17 +2,17 @@
  *
  * The product's own replica, filter, roster, store queue, records, sessions and dumps
  * run unchanged; below them are crash_env.c for LMDB, an event heap for the clock and
- * network.c for the network. What goes wrong is a schedule (schedule.h): drawn from
- * the seed, or read from a file. A schedule replays to the letter (the trace hash says
- * so). One thread; one run per process, as libraft keeps its heap hook in a global.
+ * network.c for the network. The faults come from a schedule (schedule.h): drawn from
+ * the seed, or read from a file. A schedule replays exactly (the trace hash proves it).
+ * One thread; one run per process, as libraft keeps its heap hook in a global.
  *
- *   world.c    time, events, beginning and end      clients.c  what clients do
- *   nodes.c    machines: life, disk, clock          history.c  what they saw, judged
- *   network.c  who hears whom, and when             linear.c   one register, judged
- *   faults.c   what goes wrong                      checks.c   what must hold meanwhile
+ *   world.c    time, events, setup and teardown    clients.c  what clients do
+ *   nodes.c    machines: lifecycle, disk, clock     history.c  checks of their history
+ *   network.c  message delivery and delay           linear.c   linearizability checker
+ *   faults.c   fault injection                      checks.c   invariants
  *   churn.c    members come, go and change roles    schedule.c faults drawn, read, printed
- *   hunt.c     many runs, shrinking, planted bugs   main.c     the command line
- *   health.h   upstreams, and what the cluster makes of them */
+ *   hunt.c     many runs, shrinking, injected bugs  main.c     the command line
+ *   health.h   upstreams, and the cluster's verdicts about them */
 #ifndef GW_TESTS_SIM_SIM_H
 #define GW_TESTS_SIM_SIM_H
 

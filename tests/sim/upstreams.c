@@ -1,5 +1,5 @@
-/* The world outside. A fault's amount says what it hits: which Service, which of its
- * endpoints, whether connections fail too, and whether calls hang. */
+/* The simulated upstreams. A fault's amount selects the Service, its endpoints, whether
+ * connections fail too, and whether requests hang. */
 #include "tests/sim/health.h"
 
 #include "resilience/breaker/observer_internal.h"

@@ -1,6 +1,6 @@
-/* The way out of a region: with all Services there are, one verdict stands for those that
- * fail at once. The truth knows who reached what, so a way that is blamed for one Service,
- * and a Service that is kept from a machine that reaches it, are found. */
+/* A region's egress path: one verdict covers the Services that fail together. The
+ * simulator knows the true reachability, so it detects a path that is blamed for a
+ * single Service, and a Service that is blocked on a machine that can reach it. */
 #include "tests/sim/health.h"
 
 #include "model/kinds/kind_cluster.h"

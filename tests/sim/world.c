@@ -1,4 +1,4 @@
-/* The event loop of the simulation, and its beginning and end. */
+/* The simulation's event loop, setup and teardown. */
 #include "tests/sim/health.h"
 
 #include "base/hash.h"

@@ -1,6 +1,6 @@
-/* A blocking connect that a signal, or the io_uring of a libuv loop that this thread has
- * run, cannot cut short: interrupted, it goes on by itself, and only its end is waited
- * for (connect(2), EINTR). */
+/* A blocking connect that survives interruption by a signal, or by the io_uring of a
+ * libuv loop that this thread has run. After EINTR the connect continues in the kernel,
+ * so this waits for its result (connect(2)). */
 #ifndef GW_TESTS_UNIT_CONNECT_H
 #define GW_TESTS_UNIT_CONNECT_H
 

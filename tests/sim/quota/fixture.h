@@ -1,4 +1,4 @@
-/* One run: a cluster, a limit, traffic and troubles. */
+/* One run: a cluster, a limit, traffic and faults. */
 #ifndef GW_TESTS_SIM_QUOTA_FIXTURE_H
 #define GW_TESTS_SIM_QUOTA_FIXTURE_H
 

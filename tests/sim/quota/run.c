@@ -1,4 +1,4 @@
-/* The nodes, what goes between them, and what goes wrong. A step is 5 ms of true time. */
+/* The nodes, their messages and the faults. A step is 5 ms of true time. */
 #include "base/rng.h"
 #include "node/policy/limits/quota_client.h"
 #include "resilience/quota/quota_owner.h"

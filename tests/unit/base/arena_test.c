@@ -1,4 +1,4 @@
-/* The arena: limits, alignment, and memory that settles. */
+/* The arena: limits, alignment, and memory use that stops growing. */
 #include "base/arena.h"
 #include "base/rng.h"
 

@@ -1,4 +1,4 @@
-/* The buffer: its limit, and failing for good. */
+/* The buffer: its limit, and errors that are sticky. */
 #include "base/buffer.h"
 
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-/* Errors: sentences and their context. */
+/* Errors: messages and their context. */
 #include "base/error.h"
 
 #include <setjmp.h>

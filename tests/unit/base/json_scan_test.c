@@ -1,4 +1,5 @@
-/* JSON as it comes with requests: what is taken, what is refused, what it says. */
+/* The JSON scanner for request data: accepted input, rejected input and extracted
+ * values. */
 #include "base/json_scan.h"
 
 #include <setjmp.h>

@@ -1,4 +1,4 @@
-/* The log: a value never makes a second line, and what does not fit is left out. */
+/* The log: a value never starts a second line, and fields that do not fit are omitted. */
 #include "base/log.h"
 
 #include <stdio.h>

@@ -1,4 +1,4 @@
-/* The node's own files, by every name that they may be given. */
+/* The node's own files are denied under every path that can name them. */
 #include "base/path_denylist.h"
 
 #include <fcntl.h>

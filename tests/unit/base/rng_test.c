@@ -1,4 +1,4 @@
-/* Chance: the same from the same seed, within bounds; and lists. */
+/* Random numbers are reproducible from a seed and within bounds. Also tests lists. */
 #include "base/list.h"
 #include "base/rng.h"
 

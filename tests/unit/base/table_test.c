@@ -1,4 +1,4 @@
-/* The table against an array that is searched. */
+/* Compares the table with a linear search of an array. */
 #include "base/hash.h"
 #include "base/rng.h"
 #include "base/table.h"

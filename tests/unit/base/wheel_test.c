@@ -1,4 +1,4 @@
-/* The timer wheel against a list that is searched, under random operations. */
+/* Compares the timer wheel with a plain list, under random operations. */
 #include "base/rng.h"
 #include "base/wheel.h"
 

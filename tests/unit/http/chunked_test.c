@@ -1,4 +1,4 @@
-/* The chunk decoder by a table, in one piece and byte by byte. */
+/* Table-driven tests of the chunked decoder, with input whole and byte by byte. */
 #include "http/chunked.h"
 
 #include <stdio.h>

@@ -1,4 +1,4 @@
-/* What Accept-Encoding says about a coding. */
+/* Parsing of Accept-Encoding. */
 #include "http/coding.h"
 
 #include <setjmp.h>

@@ -1,4 +1,4 @@
-/* Which calls are gRPC's, and what they hear. */
+/* Detection of gRPC requests, and the gRPC status that they get. */
 #include "http/grpc.h"
 
 #include <setjmp.h>

@@ -1,4 +1,4 @@
-/* What is compressed comes out again, in whatever pieces it goes in. */
+/* Compressed data round-trips, however the input is split. */
 #include "http/gzip.h"
 
 #include "base/rng.h"

@@ -1,5 +1,5 @@
-/* The head parser by a table: each input in one piece, byte by byte in memory that
- * moves, and cut in two at every place, must get the same answer. */
+/* Table-driven tests of the head parser. Each input must give the same result whole,
+ * byte by byte in a buffer that moves, and split in two at every offset. */
 #include "http/h1_parse.h"
 
 #include <stdio.h>

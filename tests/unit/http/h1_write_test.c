@@ -1,4 +1,4 @@
-/* Heads that are written, and dates. */
+/* Serialization of heads and dates. */
 #include "http/h1_write.h"
 
 #include <setjmp.h>

@@ -1,4 +1,5 @@
-/* Heads of HTTP/2: what comes in is checked, what goes out is taken apart. */
+/* HTTP/2 heads: validation of incoming fields, and conversion of outgoing heads to
+ * fields. */
 #include "http/h2_head.h"
 
 #include <setjmp.h>

@@ -1,4 +1,4 @@
-/* What a parser says of bytes, in one form for ours and for llhttp. */
+/* A parse result in a common form for our parser and llhttp. */
 #ifndef GW_TESTS_UNIT_HTTP_LLHTTP_ACCOUNT_H
 #define GW_TESTS_UNIT_HTTP_LLHTTP_ACCOUNT_H
 

@@ -1,4 +1,4 @@
-/* In what our parser and llhttp may differ, each with the paragraph that says so. */
+/* The permitted differences between our parser and llhttp, each with its RFC reference. */
 #ifndef GW_TESTS_UNIT_HTTP_LLHTTP_ROWS_H
 #define GW_TESTS_UNIT_HTTP_LLHTTP_ROWS_H
 

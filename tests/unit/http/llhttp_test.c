@@ -1,13 +1,13 @@
-/* Our parser beside llhttp, Node's, in its strict mode: the same bytes to both, whole
- * and cut, and what each says of them is compared: whether it is a message, what it
- * holds, which bytes are its body, where it ends, and whether another may follow.
+/* Differential test of our parser against Node's llhttp in strict mode. Both get the
+ * same bytes, whole and split. The test compares validity, contents, body bytes, the end
+ * of the message, and whether another message may follow.
  *
- * The bytes are the corpus of raw requests, some answers, and mutations of both, drawn
- * from a seed. Where we refuse what llhttp lets through, one row of `stricter` has to say
- * why. Where it is the other way round, that is a bug of ours, unless a row of `laxer`
- * says what of HTTP llhttp does not know. Every row must have been needed.
+ * The inputs are the corpus of raw requests, some responses, and seeded mutations of
+ * both. If we reject what llhttp accepts, a row of `stricter` must give the reason. The
+ * reverse is our bug, unless a row of `laxer` names the part of HTTP that llhttp lacks.
+ * Every row must be used.
  *
- * llhttp is not part of this repository: its package is looked for when this is built. */
+ * llhttp is not part of this repository: the build looks for its package. */
 #ifdef HAVE_LLHTTP
 #include "base/hash.h"
 #include "base/rng.h"

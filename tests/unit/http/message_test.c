@@ -1,4 +1,4 @@
-/* Names resolved, headers found, and the helpers for field values. */
+/* Lookup of header names and headers, and the helpers for field values. */
 #include "http/fields.h"
 #include "http/message.h"
 

@@ -1,4 +1,4 @@
-/* The PROXY protocol's header: what is one, what is not, in any pieces. */
+/* The PROXY protocol header: valid and invalid input, split in any way. */
 #include "http/proxy_header.h"
 
 #include <setjmp.h>

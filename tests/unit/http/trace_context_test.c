@@ -1,4 +1,4 @@
-/* W3C Trace Context, §3.2 and §3.3, and how a trace's id decides. */
+/* W3C Trace Context §3.2 and §3.3, and sampling by trace id. */
 #include "http/trace_context.h"
 
 #include <setjmp.h>

@@ -1,4 +1,4 @@
-/* Paths in normal form, hosts, and targets. */
+/* Path normalization, hosts and request targets. */
 #include "http/uri.h"
 #include "http/uri_path.h"
 

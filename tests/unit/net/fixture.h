@@ -1,5 +1,5 @@
-/* The cast of the net/ tests: a loop that runs until a condition holds, and a
- * cluster's CA with a node and an admin. Include after cmocka's headers. */
+/* The fixture of the net/ tests: a loop that runs until a condition holds, and a cluster
+ * CA with a node and an admin certificate. Include it after cmocka's headers. */
 #ifndef GW_TESTS_UNIT_NET_FIXTURE_H
 #define GW_TESTS_UNIT_NET_FIXTURE_H
 

@@ -1,4 +1,4 @@
-/* A snapshot from YAML, for tests of what goes by one without a worker around it. */
+/* Compiles a runtime config from YAML, for tests that need one without a worker. */
 #ifndef GW_TESTS_UNIT_NODE_COMPILED_H
 #define GW_TESTS_UNIT_NODE_COMPILED_H
 

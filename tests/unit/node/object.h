@@ -1,4 +1,4 @@
-/* Objects of YAML for a catalog, without what checks them against each other. */
+/* Builds catalog objects from YAML, without validating them against each other. */
 #ifndef GW_TESTS_UNIT_NODE_OBJECT_H
 #define GW_TESTS_UNIT_NODE_OBJECT_H
 

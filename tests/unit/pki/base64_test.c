@@ -1,4 +1,4 @@
-/* Base64: the texts of RFC 4648, and that no second text decodes. */
+/* Base64: the test vectors of RFC 4648, and rejection of non-canonical encodings. */
 #include "pki/base64.h"
 
 #include <setjmp.h>

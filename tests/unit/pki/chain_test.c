@@ -1,4 +1,4 @@
-/* Chains: their order, and what they are for. */
+/* Certificate chains: order and purpose. */
 #include "pki/chain.h"
 
 #include "base/time.h"

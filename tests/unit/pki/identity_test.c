@@ -1,4 +1,4 @@
-/* Identities in certificates and on disk: one text for each, nothing else. */
+/* Identities in certificates and on disk: each has exactly one accepted spelling. */
 #include "pki/identity.h"
 
 #include <setjmp.h>

@@ -1,5 +1,5 @@
-/* An issuer of tokens, good or bad: keys of each kind, their JWKS, and tokens that say
- * whatever a test wants. */
+/* A JWT issuer for tests: keys of each type, their JWKS, and valid or invalid tokens
+ * with any claims. */
 #ifndef GW_TESTS_UNIT_PKI_ISSUER_H
 #define GW_TESTS_UNIT_PKI_ISSUER_H
 

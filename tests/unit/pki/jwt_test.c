@@ -1,4 +1,4 @@
-/* Tokens: each algorithm, and every way that is known to get by without the key. */
+/* JWT verification: each algorithm, and the known attacks that bypass the signature. */
 #include "tests/unit/pki/issuer.h"
 
 #include <setjmp.h>

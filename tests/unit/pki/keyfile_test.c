@@ -1,4 +1,4 @@
-/* Small files written whole, by whichever thread. */
+/* Atomic writes of small files, from any thread. */
 #include "pki/keyfile.h"
 
 #include <fcntl.h>

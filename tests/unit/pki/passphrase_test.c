@@ -1,4 +1,5 @@
-/* A key under a passphrase: opened by that alone, and every byte of the file counts. */
+/* A passphrase-protected key opens only with that passphrase, and any changed byte is
+ * detected. */
 #include "pki/passphrase.h"
 
 #include <setjmp.h>

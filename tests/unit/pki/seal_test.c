@@ -1,5 +1,4 @@
-/* Sealing: what was sealed opens with the same key at the same place, and in no
- * other way. */
+/* A sealed value opens only with the same key and in the same place. */
 #include "pki/seal.h"
 
 #include <setjmp.h>

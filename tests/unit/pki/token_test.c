@@ -1,4 +1,4 @@
-/* Join tokens: whole ones come back, altered ones never do. */
+/* Join tokens round-trip, and altered ones are rejected. */
 #include "pki/token.h"
 
 #include <setjmp.h>

@@ -1,6 +1,6 @@
-/* A little cluster in one process for unit tests: replicas on real LMDB in
- * temporary directories, stepped by hand on simulated time, messages in a queue
- * that tests may drop or look at. One thread. */
+/* A small cluster in one process for unit tests: replicas on real LMDB in temporary
+ * directories, stepped manually in simulated time, messages in a queue that tests may
+ * drop or inspect. One thread. */
 #ifndef GW_TESTS_UNIT_RAFT_CLUSTER_H
 #define GW_TESTS_UNIT_RAFT_CLUSTER_H
 

@@ -1,4 +1,4 @@
-/* For tests: transactions as a log entry brings them, straight into a store. */
+/* Applies transactions directly to a store, as a log entry would. */
 #ifndef GW_TESTS_UNIT_RAFT_TRANSACTION_H
 #define GW_TESTS_UNIT_RAFT_TRANSACTION_H
 

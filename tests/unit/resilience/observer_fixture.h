@@ -1,5 +1,5 @@
-/* One node's observer with a stage around it: two Services, one clock, hands that note what
- * they are told. */
+/* The fixture of the observer's tests: one observer, two Services, a clock, and hooks
+ * that record their calls. */
 #ifndef GW_TESTS_UNIT_RESILIENCE_OBSERVER_FIXTURE_H
 #define GW_TESTS_UNIT_RESILIENCE_OBSERVER_FIXTURE_H
 
@@ -163,7 +163,7 @@ static inline void wait(struct cast *c, uint64_t ms)
     c->time.log_ms += ms;
 }
 
-/* A turn; what it has the leader told stands in items. */
+/* Runs one turn. Its reports to the leader are left in `items`. */
 static inline void turn(struct cast *c)
 {
     wait(c, 50);
@@ -171,8 +171,7 @@ static inline void turn(struct cast *c)
     c->item_count = observer_batch(c->observer, c->items, &c->time);
 }
 
-/* So many turns, as long as nothing else happens; all that was told in them is forgotten
- * but for the last. */
+/* Runs `count` turns without traffic. Only the last turn's reports are kept. */
 static inline void turns(struct cast *c, unsigned count)
 {
     while (count-- > 0)

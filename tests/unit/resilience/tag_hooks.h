@@ -1,5 +1,5 @@
-/* Observer hooks for simulated nodes. A tag stands in for a slot of the board: it records
- * what the observer decides about one key. */
+/* Observer hooks for simulated nodes. A tag stands in for a slot of the health state: it
+ * records what the observer decides about one key. */
 #ifndef GW_TESTS_UNIT_RESILIENCE_TAG_HOOKS_H
 #define GW_TESTS_UNIT_RESILIENCE_TAG_HOOKS_H
 

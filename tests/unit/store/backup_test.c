@@ -1,4 +1,4 @@
-/* Backups: every byte counts, and what is wrong is said. */
+/* Backups: any changed byte is detected, and the error names the problem. */
 #include "tests/unit/store/scratch.h"
 
 #include "base/hash.h"

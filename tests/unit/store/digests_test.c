@@ -1,4 +1,4 @@
-/* What the state was at an index, as far back as it is kept. */
+/* State digests by log index, as far back as they are kept. */
 #include "store/digests.h"
 
 #include <setjmp.h>

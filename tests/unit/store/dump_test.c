@@ -1,4 +1,4 @@
-/* A dump in one piece: the same state elsewhere, or nothing. */
+/* A dump in one piece either reproduces the state elsewhere or changes nothing. */
 #include "tests/unit/store/state.h"
 
 #include "store/dump.h"

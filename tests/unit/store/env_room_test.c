@@ -1,5 +1,5 @@
-/* A disk without room, and one that is broken: this file is both. What LMDB and the env
- * call to write ends here first. */
+/* A full disk and a failing disk. This file intercepts the write calls of LMDB and the
+ * env. */
 #include "tests/unit/store/scratch.h"
 
 #include "store/store.h"

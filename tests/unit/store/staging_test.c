@@ -1,4 +1,5 @@
-/* A dump on its way into the store: piece by piece, crashes, damage, another dump. */
+/* Staging a dump into the store: piece by piece, with crashes, corruption and a second
+ * dump. */
 #include "tests/unit/store/scratch.h"
 
 #include "store/dump.h"

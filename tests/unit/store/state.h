@@ -1,4 +1,4 @@
-/* A state to be dumped: records, a session, a history of one. */
+/* A sample state for dump tests: records, a session and one history entry. */
 #ifndef GW_TESTS_UNIT_STORE_STATE_H
 #define GW_TESTS_UNIT_STORE_STATE_H
 

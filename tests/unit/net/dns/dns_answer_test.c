@@ -1,4 +1,4 @@
-/* Messages as servers send them, and as nobody should. */
+/* Parsing of valid and malformed DNS responses. */
 #include "net/dns/dns_answer.h"
 
 #include <setjmp.h>

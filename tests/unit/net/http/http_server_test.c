@@ -1,5 +1,5 @@
-/* The HTTP server of the control side: what comes back for what is sent, in raw
- * bytes; answers late, out of order, in pieces, and clients that go away. */
+/* The control plane's HTTP server, tested with raw bytes: late, out-of-order and
+ * streamed responses, and clients that disconnect. */
 #include "net/http/http_server.h"
 
 #include <setjmp.h>

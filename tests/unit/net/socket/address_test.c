@@ -1,4 +1,4 @@
-/* Addresses: what is read, what is refused, what is looked up. */
+/* Addresses: parsing, rejection and lookup. */
 #include "net/socket/address.h"
 
 #include <setjmp.h>

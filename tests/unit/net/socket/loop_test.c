@@ -1,4 +1,4 @@
-/* A wheel on a loop: timers go off in order and never early. */
+/* A timer wheel on an event loop: timers fire in order and never early. */
 #include "net/socket/loop.h"
 
 #include <setjmp.h>

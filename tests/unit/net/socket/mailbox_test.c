@@ -1,4 +1,4 @@
-/* Mail from many threads: nothing is lost, and each sender keeps its order. */
+/* Messages from many threads: none is lost, and each sender's order is kept. */
 #include "net/socket/mailbox.h"
 
 #include <setjmp.h>

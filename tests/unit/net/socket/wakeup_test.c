@@ -1,4 +1,4 @@
-/* The bell: no ring is lost, and many are one. */
+/* Cross-thread wakeups: no signal is lost, and several are coalesced. */
 #include "net/socket/wakeup.h"
 
 #include "base/list.h"

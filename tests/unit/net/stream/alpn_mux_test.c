@@ -1,4 +1,4 @@
-/* Connections are told apart by what they say first, and keep all of it. */
+/* Connections are dispatched by their first bytes, and lose none of them. */
 #include "net/stream/alpn_mux.h"
 
 #include <setjmp.h>

@@ -1,4 +1,4 @@
-/* Frames: the same ones come out however the bytes are cut. */
+/* Frame decoding does not depend on how the bytes are split. */
 #include "net/stream/frames.h"
 
 #include <setjmp.h>

@@ -1,5 +1,5 @@
-/* The first message of TLS: what name it asks for, in any pieces and records; what is
- * none, what lies about its lengths, and what is too long. */
+/* The TLS ClientHello parser: the server name across any splits and records, input that
+ * is not TLS, inconsistent lengths, and oversized messages. */
 #include "net/tls/client_hello.h"
 
 #include <setjmp.h>

@@ -1,4 +1,4 @@
-/* Between gateways only nodes of the cluster are believed: handshakes in memory. */
+/* Between gateways, only nodes of the cluster are trusted. Handshakes run in memory. */
 #include "net/tls/tls_peer_verify.h"
 
 #include "net/tls/tls_server.h"

@@ -1,4 +1,4 @@
-/* What a listener's TLS answers: handshakes in memory. */
+/* A listener's side of the TLS handshake, in memory. */
 #include "base/time.h"
 #include "net/tls/tls_server.h"
 #include "net/tls/tls_upstream.h"

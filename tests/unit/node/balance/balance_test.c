@@ -1,4 +1,5 @@
-/* Picking endpoints: two choices, weights, locality, the board; budgets of retries. */
+/* Endpoint selection: power of two choices, weights, locality and health state. Also
+ * retry budgets. */
 #include "node/balance/balance.h"
 
 #include "base/hash.h"

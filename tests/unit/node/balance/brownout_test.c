@@ -1,6 +1,6 @@
-/* An upstream loses half of what it can do, for half an hour of simulated time: the workers
- * of a cluster, each with a limit that finds itself, and a few callers who matter among
- * many. */
+/* An upstream loses half of its capacity for 30 simulated minutes. Each of a cluster's
+ * workers has an adaptive concurrency limit, and a few of the many clients have high
+ * priority. */
 #include "node/balance/concurrency.h"
 
 #include "base/rng.h"

@@ -1,5 +1,4 @@
-/* The concurrency limit against an upstream that can do so much at once, in simulated time.
- */
+/* The concurrency limit against an upstream of fixed capacity, in simulated time. */
 #include "node/balance/concurrency.h"
 
 #include "base/rng.h"

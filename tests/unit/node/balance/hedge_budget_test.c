@@ -1,4 +1,4 @@
-/* A share of requests, saved up to a bound. */
+/* The hedge budget: a share of requests, accumulated up to a bound. */
 #include "node/balance/hedge_budget.h"
 
 #include <setjmp.h>

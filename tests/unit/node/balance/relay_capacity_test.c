@@ -1,4 +1,4 @@
-/* Guests get a share of what a node's own calls leave. */
+/* Relayed requests get a share of the capacity that a node's own requests leave. */
 #include "node/balance/relay_capacity.h"
 
 #include <setjmp.h>

@@ -1,4 +1,4 @@
-/* Shedding on a node that can do so much a second, in simulated time. */
+/* Load shedding on a node of fixed throughput, in simulated time. */
 #include "node/balance/shedding.h"
 
 #include <setjmp.h>

@@ -1,4 +1,4 @@
-/* A node's control that sees a configuration and nothing else: no loop, store or member. */
+/* A control-plane fixture with only a configuration: no loop, store or member. */
 #ifndef GW_TESTS_UNIT_NODE_CONTROL_CONFIGURED_FIXTURE_H
 #define GW_TESTS_UNIT_NODE_CONTROL_CONFIGURED_FIXTURE_H
 

@@ -1,5 +1,5 @@
-/* The cast of the proposer's tests: a line of writes, with a member and a store that are
- * this file. */
+/* The fixture of the proposer's tests: a write queue with a fake member and a fake
+ * store. */
 #ifndef GW_TESTS_UNIT_NODE_CONTROL_PROPOSER_FIXTURE_H
 #define GW_TESTS_UNIT_NODE_CONTROL_PROPOSER_FIXTURE_H
 
@@ -18,7 +18,7 @@
 static uv_loop_t loop;
 static struct proposer proposer;
 static struct catalog_version *visible;
-static struct member_call *calls[CALLS]; /* posted, not answered */
+static struct member_call *calls[CALLS]; /* submitted and not yet completed */
 static unsigned call_count;
 static unsigned done_count;
 static bool session_known;
@@ -153,7 +153,7 @@ static inline void end(void)
     uv_loop_close(&loop);
 }
 
-/* The barrier of a new term, answered. */
+/* Completes the barrier of a new term. */
 static inline void pass_barrier(void)
 {
     assert_int_equal(call_count, 1);
@@ -161,7 +161,7 @@ static inline void pass_barrier(void)
     answer(0, GW_OK, 5, 0);
 }
 
-/* The visible edition becomes what the write left behind. */
+/* Makes the result of the write the visible catalog version. */
 static inline void become_visible(struct wish *wish, uint64_t index)
 {
     catalog_version_unref(visible);

@@ -1,4 +1,4 @@
-/* gwd.yaml: what it takes, and what it says of what it does not. */
+/* gwd.yaml: accepted settings, and the errors for invalid ones. */
 #include "node/cpus.c"
 #include "node/settings.c"
 

@@ -1,5 +1,4 @@
-/* What a check says by HTTP/2 is understood by a server that takes the protocol to the
- * letter. */
+/* A strict HTTP/2 server accepts the frames that a health check sends. */
 #include "node/health/check.h"
 
 #include <setjmp.h>

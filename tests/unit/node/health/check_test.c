@@ -1,4 +1,4 @@
-/* One check against servers that are well, slow, silent, gone, or behind TLS. */
+/* One health check against servers that are healthy, slow, silent, down or behind TLS. */
 #include "node/health/check.h"
 
 #include "net/tls/tls_upstream.h"

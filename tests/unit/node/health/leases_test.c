@@ -1,4 +1,5 @@
-/* The leases of cluster rate limits, from the Cluster to who grants, in simulated time. */
+/* Leases of cluster rate limits, from the Cluster resource to the granting node, in
+ * simulated time. */
 #include "node/runtime_config/runtime_config.h"
 #include "resilience/quota/quota_owner.h"
 #include "tests/unit/node/object.h"

@@ -1,5 +1,5 @@
-/* Regular checks as a Service wants them, from its YAML to the wire and on to the board.
- * The rooms of the health thread run on the test's own loop, and so does the upstream. */
+/* Periodic health checks, from a Service's YAML to the wire and into the health state.
+ * The health thread's modules and the upstream run on the test's own loop. */
 #include "node/health/health_internal.h"
 
 #include "net/tls/tls_upstream.h"

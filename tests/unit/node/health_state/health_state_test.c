@@ -1,5 +1,5 @@
-/* The board: one slot per key, never moving, up at first; what is said of it, and who gets
- * past. */
+/* The health state: each key has one slot that never moves and starts as up. Tests
+ * published decisions and which requests they admit. */
 #include "node/health_state/health_state.h"
 
 #include <pthread.h>

@@ -1,4 +1,5 @@
-/* Books: what workers booked, health hears once, whole and of the right slot. */
+/* Outcomes that workers record reach the health thread once, complete, and for the right
+ * slot. */
 #include "node/health_state/health_state.h"
 
 #include <pthread.h>

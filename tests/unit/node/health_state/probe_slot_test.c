@@ -1,4 +1,4 @@
-/* Trials: one call gets through, and what became of it is told. */
+/* Trials: one request is admitted, and its outcome is reported. */
 #include "node/health_state/health_state.h"
 
 #include <pthread.h>

@@ -1,4 +1,4 @@
-/* Health hears of the first failure, not of all. */
+/* The health thread is woken by the first failure, not by every one. */
 #include "node/health_state/health_state.h"
 
 #include <setjmp.h>

@@ -1,4 +1,4 @@
-/* The access log's rings and its thread: order, loss that is counted, rotation. */
+/* The access log's ring buffers and thread: ordering, counted losses and rotation. */
 #include "node/observe/access_log.h"
 
 #include "base/time.h"

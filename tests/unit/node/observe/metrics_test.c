@@ -1,4 +1,4 @@
-/* Metrics: sums over shards, a cap that holds, a page that Prometheus takes. */
+/* Metrics: sums over shards, the cardinality cap, and valid Prometheus output. */
 #include "node/observe/metrics.h"
 
 #include <pthread.h>

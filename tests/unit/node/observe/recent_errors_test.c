@@ -1,4 +1,4 @@
-/* Answers that are remembered. */
+/* The record of recent error responses. */
 #include "node/observe/recent_errors.h"
 
 #include <setjmp.h>

@@ -1,4 +1,4 @@
-/* From where calls may come. */
+/* Client address rules. */
 #include "model/formats/units.h"
 #include "node/policy/policy.h"
 

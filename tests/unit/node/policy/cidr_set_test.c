@@ -1,4 +1,4 @@
-/* Address sets: the same answers as asking every prefix in turn. */
+/* Compares address sets with a linear search of the prefixes. */
 #include "node/policy/cidr_set.h"
 
 #include "base/rng.h"

@@ -1,4 +1,4 @@
-/* The register of Consumers: what they say of themselves beside their credentials. */
+/* The Consumer table: attributes other than credentials. */
 #include "node/policy/consumers.h"
 
 #include "node/policy/policy.h"

@@ -1,5 +1,5 @@
-/* The cast of the proxy's tests: an origin (origin.h), a client (visitor.h), and between
- * them a worker serving what a YAML text says. */
+/* The fixture of the proxy's tests: an upstream (origin.h), a client (visitor.h), and
+ * between them a real worker. gateway_start() takes its configuration as YAML. */
 #ifndef GW_TESTS_UNIT_NODE_PROXY_FIXTURE_H
 #define GW_TESTS_UNIT_NODE_PROXY_FIXTURE_H
 
@@ -19,9 +19,9 @@ struct gateway {
     struct metrics *metrics;
     struct worker *worker;
     uint16_t port;
-    uv_loop_t loop; /* of the control side, run by hand */
+    uv_loop_t loop; /* the control plane's loop, which the test runs */
     struct mailbox control;
-    uint64_t serves; /* revision said last */
+    uint64_t serves; /* the last reported revision */
     bool drained;
 };
 
@@ -36,15 +36,15 @@ static void gateway_mail(struct mail *mail, void *owner)
     free(from);
 }
 
-/* What the YAML cannot say: called with each snapshot; NULL: nothing. */
+/* Modifies each runtime config in ways that YAML cannot express. May be NULL. */
 static void (*gateway_patch)(struct runtime_config *runtime) UNUSED;
 
-/* Other nodes, and how they are called; none: nothing is relayed. */
+/* The other gateways, for relaying. Without any, nothing is relayed. */
 static const struct relay_gateway *gateway_others UNUSED;
 static size_t gateway_other_count UNUSED;
 static const struct compile_tls *gateway_tls UNUSED;
 
-/* Compiles; fails the test with the problems found. */
+/* Compiles the YAML. Fails the test and prints the problems if it is invalid. */
 static struct runtime_config *gateway_compile(struct gateway *gateway, const char *yaml,
                                               uint64_t revision)
 {
@@ -113,18 +113,18 @@ static void UNUSED gateway_publish(struct gateway *gateway, const char *yaml,
 }
 
 static struct access_log *gateway_access_log UNUSED; /* for gateway_start; NULL: none */
-static struct spans *gateway_spans UNUSED;           /* the same */
-static uint64_t gateway_memory_bytes UNUSED;         /* the same; 0: no limit */
-static uint64_t gateway_descriptors UNUSED;          /* the same; 0: no limit */
-/* The same: what the kernel takes of an answer that is not read; 0: megabytes, at its will.
- */
+static struct spans *gateway_spans UNUSED;           /* likewise */
+static uint64_t gateway_memory_bytes UNUSED;         /* likewise; 0: no limit */
+static uint64_t gateway_descriptors UNUSED;          /* likewise; 0: no limit */
+/* Likewise: how much of an unread response the kernel buffers; 0: its default
+ * (megabytes). */
 static int gateway_unread_bytes UNUSED;
 
-static unsigned gateway_workers UNUSED; /* that its node is said to have; 0: 1 */
+static unsigned gateway_workers UNUSED; /* the node's nominal worker count; 0: 1 */
 static struct shared_counters *gateway_shared_counters
     UNUSED; /* shared with others; NULL: its own */
 
-static uint64_t (*gateway_memory_used)(void) UNUSED; /* the same; NULL: not known */
+static uint64_t (*gateway_memory_used)(void) UNUSED; /* likewise; NULL: unknown */
 
 /* The Listener of the YAML is named "http". */
 static void gateway_start(struct gateway *gateway, const char *yaml)

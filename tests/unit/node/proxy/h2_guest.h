@@ -1,4 +1,4 @@
-/* A client that speaks HTTP/2, by nghttp2: calls are streams, their answers are kept. */
+/* An HTTP/2 test client built on nghttp2. It stores the response of each stream. */
 #ifndef GW_TESTS_UNIT_NODE_PROXY_H2_GUEST_H
 #define GW_TESTS_UNIT_NODE_PROXY_H2_GUEST_H
 

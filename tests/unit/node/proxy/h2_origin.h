@@ -1,5 +1,5 @@
-/* An origin that speaks HTTP/2 without TLS, by nghttp2: what it answers, the path says.
- * Threads of the test process: one that accepts, one per connection. */
+/* A cleartext HTTP/2 upstream built on nghttp2. The request path selects its response.
+ * It runs in the test process, with one accepting thread and one thread per connection. */
 #ifndef GW_TESTS_UNIT_NODE_PROXY_H2_ORIGIN_H
 #define GW_TESTS_UNIT_NODE_PROXY_H2_ORIGIN_H
 

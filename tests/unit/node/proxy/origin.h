@@ -1,5 +1,5 @@
-/* An origin with manners and bad manners: what it answers, the path says. Threads of the
- * test process. */
+/* A test upstream that can also misbehave. The request path selects its response. It
+ * runs on threads of the test process. */
 #ifndef GW_TESTS_UNIT_NODE_PROXY_ORIGIN_H
 #define GW_TESTS_UNIT_NODE_PROXY_ORIGIN_H
 

@@ -1,5 +1,5 @@
-/* The corpus of raw requests, bad_input.txt, which tells its form: read one case at a
- * time. For whoever has a parser to try on them. */
+/* Reads the corpus of raw requests one case at a time, for any parser test.
+ * bad_input.txt describes its own format. */
 #ifndef GW_TESTS_UNIT_NODE_PROXY_RAW_CASE_H
 #define GW_TESTS_UNIT_NODE_PROXY_RAW_CASE_H
 

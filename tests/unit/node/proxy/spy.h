@@ -1,5 +1,5 @@
-/* An upstream that notes what it sees: one thread that reads all there is on every
- * connection before it answers anything. */
+/* An upstream that records what it receives. Its single thread reads all available data
+ * on every connection before it sends any response. */
 #ifndef GW_TESTS_UNIT_NODE_PROXY_SPY_H
 #define GW_TESTS_UNIT_NODE_PROXY_SPY_H
 

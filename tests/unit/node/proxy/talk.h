@@ -1,6 +1,6 @@
-/* What both ends of the proxy's tests need: real sockets on loopback, and waiting. A thread
- * that has run a loop may see EINTR in blocking calls where libuv (from 1.45) gave it an
- * io_uring. */
+/* Loopback sockets and waiting, shared by the proxy tests' clients and upstreams. A
+ * thread that has run a loop may see EINTR in blocking calls where libuv (from 1.45)
+ * gave it an io_uring. */
 #ifndef GW_TESTS_UNIT_NODE_PROXY_TALK_H
 #define GW_TESTS_UNIT_NODE_PROXY_TALK_H
 

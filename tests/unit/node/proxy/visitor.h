@@ -1,4 +1,4 @@
-/* A client that reads answers byte by byte. */
+/* An HTTP/1 test client that reads responses byte by byte. */
 #ifndef GW_TESTS_UNIT_NODE_PROXY_VISITOR_H
 #define GW_TESTS_UNIT_NODE_PROXY_VISITOR_H
 

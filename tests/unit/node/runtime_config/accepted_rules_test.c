@@ -2,11 +2,12 @@
  * author meant.
  *
  * Each case draws a host and a path as plain characters. The rule and the request then
- * spell them independently, by the tables below and without any code of the product. Some
- * paths also get a typical mistake, which must be reported or else match all the same.
+ * spell them independently, by the tables below and without any code of the product.
+ * Some paths also get a typical mistake, which must be reported or else match all the
+ * same.
  *
- * This file includes the normalisers, to plant bugs in them. The property must fail with
- * each. */
+ * This file includes the normalisers, to inject bugs into them. The property must fail
+ * with each. */
 #include "base/injected_bug.h"
 
 static const char *planted = "";

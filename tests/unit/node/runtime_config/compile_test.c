@@ -1,5 +1,5 @@
-/* From YAML to a snapshot: what it routes, plans, expands, explains; what it
- * holds and gives back; how long 10,000 routes take. */
+/* Compiling YAML into a runtime config: routing, plans, expansion, explanations, memory
+ * ownership, and the time for 10,000 routes. */
 #include "node/runtime_config/runtime_config.h"
 
 #include "base/rng.h"

@@ -1,5 +1,5 @@
-/* Listeners that relay bytes: which Route a name gets, which are passed over, and how
- * that is told. */
+/* Listeners that relay bytes: which Route a server name selects, which Routes are
+ * skipped, and how that is explained. */
 #include "node/runtime_config/runtime_config.h"
 
 #include <setjmp.h>

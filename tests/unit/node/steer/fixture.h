@@ -1,5 +1,5 @@
-/* Who plays in the tests of entry steering: nodes eu-1, eu-2, us-1, … with one address
- * each, 10.REGION.0.NODE, all well. */
+/* The fixture of the DNS steering tests: healthy nodes eu-1, eu-2, us-1, … with one
+ * address each, 10.REGION.0.NODE. */
 #ifndef GW_TESTS_UNIT_NODE_STEER_FIXTURE_H
 #define GW_TESTS_UNIT_NODE_STEER_FIXTURE_H
 
@@ -54,7 +54,8 @@ static inline struct steer_config *cast_steer_config(const char *yaml)
     "metadata: {name: " name "}\n"           \
     "spec: {" spec "}\n"
 
-/* "eu-1 eu-2 us-1": the region is what stands before the dash. */
+/* Adds nodes from a list such as "eu-1 eu-2 us-1". The region is the part before the
+ * dash. */
 static inline void cast_nodes(struct chart *chart, const char *names)
 {
     struct slice rest = slice_from_string(names), name;

@@ -1,4 +1,4 @@
-/* Whose clients are whose. */
+/* The mapping of client addresses to regions. */
 #include "tests/unit/node/steer/fixture.h"
 
 #include "model/formats/units.h"

@@ -1,4 +1,4 @@
-/* How much a node is fit for, second by second. */
+/* A node's spare capacity, computed once a second. */
 #include "node/steer/headroom.h"
 
 #include "tests/unit/node/steer/fixture.h"

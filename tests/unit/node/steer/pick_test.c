@@ -1,4 +1,4 @@
-/* Who is answered to whom. */
+/* Which gateways a DNS response names for which client. */
 #include "tests/unit/node/steer/fixture.h"
 
 static struct chart chart;

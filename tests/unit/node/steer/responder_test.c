@@ -1,4 +1,4 @@
-/* The thread, asked over the loopback. */
+/* The DNS responder thread, queried over loopback. */
 #include "node/steer/responder.h"
 
 #include "tests/lib/dns_reader.h"

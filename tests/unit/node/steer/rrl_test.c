@@ -1,4 +1,4 @@
-/* Answers to one network, by the microsecond. */
+/* DNS response rate limiting for one network, in simulated microseconds. */
 #include "node/steer/rrl.h"
 
 #include "base/hash.h"

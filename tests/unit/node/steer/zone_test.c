@@ -1,4 +1,4 @@
-/* What a resolver is told, message by message. */
+/* The zone's response to each kind of query. */
 #include "tests/unit/node/steer/fixture.h"
 
 #include "node/steer/zone.h"

@@ -1,5 +1,5 @@
-/* Bans as entries: the evidence stands in them and is looked at again; they end by ticks.
- */
+/* Bans as log entries: an entry carries its evidence, which is checked again on apply.
+ * Ticks expire bans. */
 #include "raft/fsm/bans.h"
 
 #include "tests/unit/raft/machine.h"

@@ -1,4 +1,4 @@
-/* Nodes and tokens: who is let in, under which name, and what is remembered. */
+/* Node and token commands: which nodes may join, under which name, and what is stored. */
 #include "tests/unit/raft/machine.h"
 
 #include "raft/fsm/node_record.h"

@@ -1,4 +1,4 @@
-/* Drills as entries: what one breaks stands and falls with it. */
+/* Drills as log entries: a drill's faults begin and end with it. */
 #include "raft/fsm/drills.h"
 
 #include "raft/fsm/regions.h"

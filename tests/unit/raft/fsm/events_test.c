@@ -1,4 +1,5 @@
-/* Events: noted by what changes something, bounded, and the same on every node. */
+/* Events are recorded by the commands that change state, bounded, and identical on every
+ * node. */
 #include "raft/fsm/events.h"
 #include "raft/fsm/retention.h"
 

@@ -1,4 +1,5 @@
-/* The stored format: what waits for it, how it rises, whom it keeps out. */
+/* The stored format: which commands require it, how it is raised, and which nodes it
+ * excludes. */
 #include "tests/unit/store/scratch.h"
 
 #include "raft/fsm/fsm.h"

@@ -1,4 +1,4 @@
-/* The state machine: exactly once, log time, garbage. */
+/* The state machine: exactly-once application, log time and malformed entries. */
 #include "tests/unit/raft/machine.h"
 
 #include "raft/fsm/node_record.h"

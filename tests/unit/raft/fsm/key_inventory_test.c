@@ -1,4 +1,5 @@
-/* What nodes hold, and what is to go, survive packing; nonsense does not decode. */
+/* Key inventories and the keys to be dropped round-trip, and malformed input does not
+ * decode. */
 #include "raft/fsm/key_inventory.h"
 
 #include <setjmp.h>

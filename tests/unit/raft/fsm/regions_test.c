@@ -1,4 +1,4 @@
-/* Regions as entries: every node decides by what the leader saw. */
+/* Region changes as log entries: every node decides from the leader's observations. */
 #include "raft/fsm/regions.h"
 
 #include "tests/unit/raft/machine.h"

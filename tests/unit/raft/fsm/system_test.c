@@ -1,4 +1,4 @@
-/* The cluster's own records, changed as one or not at all. */
+/* The cluster's system records change atomically. */
 #include "raft/fsm/fsm.h"
 #include "raft/fsm/node_record.h"
 #include "raft/fsm/system.h"

@@ -1,4 +1,4 @@
-/* Changes of the configuration: all or nothing, preconditions, what history says. */
+/* Configuration transactions: atomicity, preconditions and history. */
 #include "tests/unit/raft/machine.h"
 
 static void a_transaction_changes_all_or_nothing(void **state)

@@ -1,5 +1,5 @@
-/* Verdicts in the state machine: who may vote, what an entry writes, what else changes it.
- */
+/* Verdicts in the state machine: which nodes may vote, what an entry writes, and what
+ * else changes a verdict. */
 #include "tests/unit/raft/machine.h"
 
 #include "model/catalog/resource.h"

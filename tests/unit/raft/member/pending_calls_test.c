@@ -1,6 +1,6 @@
-/* Calls under way when the member ends: each comes back once, and says whether what it
- * asked for may be done. The replica is one of three that can reach nobody, so what it
- * has stays with it. */
+/* Requests that are pending when the member stops: each completes once, and reports
+ * whether it may have been applied. The replica is one of three and can reach no peer,
+ * so its requests stay pending. */
 #include "raft/member/pending_calls.h"
 
 #include "tests/unit/raft/cluster.h"

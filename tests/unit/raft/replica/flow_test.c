@@ -1,4 +1,4 @@
-/* What is bounded by bytes: the log, what is on its way to a follower, what waits. */
+/* Limits in bytes: the log, data in flight to a follower, and queued proposals. */
 #include "tests/unit/raft/cluster.h"
 
 /* `count` writes of `size` bytes each to as many keys as `keys`. */

@@ -1,4 +1,4 @@
-/* The sums of a log's bytes, against a plain list of sizes. */
+/* Compares the log's byte totals with a plain list of sizes. */
 #include "raft/replica/log_bytes.h"
 
 #include "base/rng.h"

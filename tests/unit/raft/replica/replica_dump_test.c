@@ -1,4 +1,5 @@
-/* A dump on its way between two replicas: windows, losses, links, restarts, leaders. */
+/* Transfer of a dump between two replicas: windows, losses, link changes, restarts and
+ * leader changes. */
 #include "tests/unit/raft/cluster.h"
 
 #include "raft/replica/wire_dump.h"

@@ -1,5 +1,5 @@
-/* Messages that come late: of an older term (guard L), about entries that the log has
- * trimmed (guard N), and once more. */
+/* Late messages: from an older term (guard L), about trimmed entries (guard N), and
+ * duplicates. */
 #include "tests/unit/raft/cluster.h"
 
 #include "raft/replica/workarounds.h"

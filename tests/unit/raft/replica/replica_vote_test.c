@@ -1,4 +1,4 @@
-/* Votes where roles change (guards O and P), and log time where leaders do. */
+/* Votes during role changes (guards O and P), and log time during leader changes. */
 #include "tests/unit/raft/cluster.h"
 
 /* Node 2 knows itself as a stand-by of node 1, and has heard it. */

@@ -1,4 +1,4 @@
-/* The codec of dumps on their way. */
+/* The wire encoding of dump transfers. */
 #include "raft/replica/wire_dump.h"
 
 #include "raft/replica/wire.h"

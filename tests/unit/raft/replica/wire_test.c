@@ -1,5 +1,5 @@
-/* The codec: what goes in comes out; what is not exactly a message is refused,
- * and kills neither the decoder nor a replica. */
+/* The wire codec: messages round-trip. Anything else is rejected, and crashes neither
+ * the decoder nor a replica. */
 #include "tests/unit/raft/cluster.h"
 
 #include "raft/replica/wire.h"

@@ -1,4 +1,4 @@
-/* Each guard alone, then what it is for, on a replica. */
+/* Each libraft guard in isolation, then the problem that it prevents on a replica. */
 #include "tests/unit/raft/cluster.h"
 
 #include "raft/replica/replica_internal.h"

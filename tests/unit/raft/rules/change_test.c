@@ -1,5 +1,5 @@
-/* Membership and leadership on real replicas: a dead voter is replaced, a leader that
- * is cut off stops, a stop of the process is not the leader's fault. */
+/* Membership and leadership on real replicas: a dead voter is replaced, a partitioned
+ * leader steps down, and a pause of the local process is not blamed on the leader. */
 #include "tests/unit/raft/cluster.h"
 
 #include "raft/rules/membership_plan.h"

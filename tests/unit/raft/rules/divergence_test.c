@@ -1,4 +1,4 @@
-/* Which node is wrong, in simulated time. */
+/* Deciding which node has diverged, in simulated time. */
 #include "raft/rules/divergence.h"
 
 #include "model/kinds/kind_cluster.h"

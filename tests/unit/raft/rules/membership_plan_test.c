@@ -1,4 +1,5 @@
-/* The roster in simulated time: nodes, a view, the next change. */
+/* Membership planning in simulated time: the next change, given the nodes and a view of
+ * them. */
 #include "raft/rules/membership_plan.h"
 
 #include <setjmp.h>

@@ -1,4 +1,4 @@
-/* Who should lead, in simulated time. */
+/* Deciding which node should lead, in simulated time. */
 #include "raft/rules/step_down.h"
 
 #include <setjmp.h>

@@ -1,4 +1,4 @@
-/* The first words on a peer link: what is refused, and that the sentence says why. */
+/* The hello of a peer link: what is rejected, and that the message gives the reason. */
 #include "raft/transport/hello.h"
 
 #include "base/rng.h"

@@ -1,6 +1,5 @@
-/* A node's own words, said again: its frames in another order, or once more. TLS lets
- * nobody else replay them, so this is a member with a valid certificate. Node 1 is the one
- * that listens; node 2 is a link without anything behind it. */
+/* A peer that reorders or repeats its own frames. TLS prevents replay by anyone else, so
+ * this is a member with a valid certificate. Node 1 listens, and node 2 is a bare link. */
 #include "raft/transport/peers.h"
 
 #include <setjmp.h>

@@ -1,6 +1,6 @@
-/* Three nodes that observe, a judge, and the rule that every state machine applies, around
- * one upstream: what they come to together. Simulated time in steps of 50 ms; a message
- * takes one step, an entry another. */
+/* Three observers, the arbiter and the state machine's rule decide together about one
+ * upstream. Simulated time advances in steps of 50 ms; a message takes one step, and a
+ * log entry another. */
 #include "base/rng.h"
 #include "model/schema/schema.h"
 #include "resilience/breaker/arbiter.h"

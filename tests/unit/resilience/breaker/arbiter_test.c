@@ -1,4 +1,4 @@
-/* The leader's judge, with a state machine that is its own breaker_apply. */
+/* The leader's arbiter, with breaker_apply as its state machine. */
 #include "resilience/breaker/arbiter.h"
 
 #include <setjmp.h>

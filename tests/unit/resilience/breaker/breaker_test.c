@@ -1,4 +1,4 @@
-/* The record of one key, entry by entry. */
+/* One key's breaker record, log entry by log entry. */
 #include "resilience/breaker/breaker.h"
 
 #include <setjmp.h>

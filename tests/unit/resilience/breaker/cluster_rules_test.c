@@ -1,4 +1,5 @@
-/* From Cluster.verdicts to what a node tells, what counts, and how much is decided. */
+/* How Cluster.verdicts controls what a node reports, which reports count, and how many
+ * decisions are made. */
 #include "resilience/breaker/arbiter.h"
 #include "resilience/breaker/egress_breaker.h"
 #include "resilience/breaker/vote_tally.h"

@@ -1,4 +1,5 @@
-/* The way out of a region: when many Services fail at once it is one verdict, not many. */
+/* A region's egress path: when many Services fail at once, there is one verdict instead
+ * of many. */
 #include "resilience/breaker/egress_breaker.h"
 
 #include "resilience/breaker/arbiter.h"

@@ -1,4 +1,4 @@
-/* What flaps is trusted later. */
+/* Flap damping: a target that flaps takes longer to be trusted again. */
 #include "resilience/breaker/flap_damping.h"
 
 #include <setjmp.h>

@@ -1,5 +1,5 @@
-/* Without a quorum a node must neither hammer what is down nor stay away from what is up.
- */
+/* Without a quorum, a node must neither flood an upstream that is down nor avoid one
+ * that is up. */
 #include "resilience/breaker/local_breaker.h"
 
 #include <setjmp.h>

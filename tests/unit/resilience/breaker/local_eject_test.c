@@ -1,4 +1,4 @@
-/* What a node does on its own account ends soon, or goes on for a reason. */
+/* A node's local ejection expires soon, unless there is a reason to extend it. */
 #include "resilience/breaker/local_eject.h"
 
 #include <setjmp.h>

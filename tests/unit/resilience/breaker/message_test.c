@@ -1,4 +1,4 @@
-/* Keys, and what nodes and the leader's judge say to each other. */
+/* Keys, and the messages between nodes and the leader's arbiter. */
 #include "resilience/breaker/message.h"
 
 #include <setjmp.h>

@@ -1,4 +1,4 @@
-/* What one node makes of its own calls and of the cluster's word. */
+/* How one node's observer combines its own request outcomes with the cluster's verdicts. */
 #include "tests/unit/resilience/observer_fixture.h"
 
 #define ONE "shop/10.0.0.1:80"

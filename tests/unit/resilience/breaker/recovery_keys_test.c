@@ -1,5 +1,5 @@
 /* Breakers that depend on each other: Services, their routes and endpoints, and the
- * region's path. Three nodes, their judge and the verdict rate, in simulated time.
+ * region's path. Three nodes, their arbiter and the verdict rate, in simulated time.
  *
  * Services are named "sN", their endpoints "sN/M" and their routes "sN:M". */
 #include "base/rng.h"

@@ -1,5 +1,5 @@
 /* How soon requests are served again, with the rules of a Service's spec: three nodes,
- * their judge and one upstream, in simulated time. */
+ * their arbiter and one upstream, in simulated time. */
 #include "resilience/breaker/arbiter.h"
 #include "resilience/breaker/observer.h"
 #include "tests/unit/resilience/tag_hooks.h"

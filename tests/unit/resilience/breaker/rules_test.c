@@ -1,4 +1,4 @@
-/* A breaker's numbers: from the configuration, through the log, into times. */
+/* A breaker's parameters, from the configuration through the log to durations. */
 #include "resilience/breaker/rules.h"
 
 #include <setjmp.h>

@@ -1,6 +1,6 @@
-/* What a Service says of its breaker, and what a region of one node makes of it: observer,
- * judge and records in a circle, in simulated time. It recovers by single probes, as in
- * stored format 6; recovery_test.c has the series. */
+/* A Service's breaker settings in a one-node region: observer, arbiter and records in a
+ * loop, in simulated time. It recovers by single probes, as in stored format 6;
+ * recovery_test.c covers probe series. */
 #include "resilience/breaker/arbiter.h"
 
 #include "tests/unit/resilience/observer_fixture.h"

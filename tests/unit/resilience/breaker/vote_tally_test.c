@@ -1,4 +1,4 @@
-/* When enough nodes say the same. */
+/* Vote tallies: when enough nodes agree. */
 #include "resilience/breaker/vote_tally.h"
 
 #include <setjmp.h>

@@ -1,4 +1,5 @@
-/* One client must not switch an endpoint off, and an outage must not hide in a crowd. */
+/* One client must not get an endpoint ejected, and heavy traffic must not hide an
+ * outage. */
 #include "resilience/breaker/window.h"
 
 #include <setjmp.h>

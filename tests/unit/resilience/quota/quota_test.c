@@ -1,4 +1,4 @@
-/* Who owns what, and when floors change. */
+/* Ownership of limits, and when floors change. */
 #include "resilience/quota/quota_owner.h"
 
 #include "resilience/quota/quota_message.h"

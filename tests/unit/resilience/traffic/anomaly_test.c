@@ -1,4 +1,4 @@
-/* A day of traffic with its rhythm and noise, and what is planted in it. */
+/* A simulated day of traffic with a daily cycle, noise and injected anomalies. */
 #include "resilience/traffic/anomaly.h"
 
 #include "base/rng.h"

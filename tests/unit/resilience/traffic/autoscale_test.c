@@ -1,4 +1,4 @@
-/* How many nodes are wanted, over minutes of load. */
+/* The desired node count, over minutes of load. */
 #include "resilience/traffic/autoscale.h"
 
 #include "model/kinds/kind_region.h"

@@ -1,4 +1,4 @@
-/* When what nodes saw of a client suffices to shut him out everywhere. */
+/* When the nodes' reports about a client suffice for a cluster-wide ban. */
 #include "resilience/traffic/ban.h"
 
 #include "model/formats/units.h"

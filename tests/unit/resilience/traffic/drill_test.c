@@ -1,4 +1,4 @@
-/* What a drill has shown, from what all nodes answered; and when one must end. */
+/* A drill's result, computed from all nodes' reports, and when a drill must end. */
 #include "resilience/traffic/drill.h"
 
 #include "model/kinds/kind_cluster.h"

@@ -1,4 +1,4 @@
-/* Who is heard of, by which way, and since when. */
+/* Which nodes are reachable, by which path, and since when. */
 #include "resilience/traffic/reachability.h"
 
 #include <setjmp.h>

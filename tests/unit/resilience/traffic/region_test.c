@@ -1,5 +1,5 @@
-/* Regions in simulated time: single stories, then every sequence of troubles and orders
- * that a random walk comes upon, with the invariants after each step. */
+/* Regions in simulated time: fixed scenarios, then random sequences of failures and
+ * operator commands, with the invariants checked after each step. */
 #include "base/rng.h"
 #include "resilience/traffic/region.h"
 

@@ -1,4 +1,4 @@
-/* From Cluster.raft to the time of agreement and to who votes; from Cluster.fence to
+/* How Cluster.raft sets Raft timing and the voters, and how Cluster.fence decides
  * whether a node is ready. */
 #include "node/control/cluster/raft_settings.h"
 #include "node/control/core/node_status.h"

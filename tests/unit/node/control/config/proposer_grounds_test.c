@@ -1,5 +1,5 @@
-/* What an answer rests on: refusals, repeats and preconditions of writes, while those
- * before them are in flight. */
+/* What a write's result depends on: rejections, repeats and preconditions while earlier
+ * writes are in flight. */
 #include "tests/unit/node/control/proposer_fixture.h"
 
 static void an_answered_request_gets_the_same_answer(void **state)

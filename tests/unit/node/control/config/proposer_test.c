@@ -1,4 +1,4 @@
-/* The leader's line of writes: what is proposed, when, and in which order. */
+/* The leader's write queue: what is proposed, when, and in which order. */
 #include "tests/unit/node/control/proposer_fixture.h"
 
 static void the_first_write_of_a_term_waits_for_a_barrier(void **state)

@@ -1,4 +1,5 @@
-/* What a watch is told: every change, whole revisions, in order, and where to go on. */
+/* Watch events: every change, in whole revisions and in order, with the position to
+ * resume from. */
 #include "raft/fsm/retention.h"
 #include "tests/unit/raft/transaction.h"
 #include "tests/unit/store/scratch.h"

@@ -1,4 +1,4 @@
-/* Who may ask the admin API, and for what. */
+/* Authorization of admin API requests. */
 #include "node/control/core/admin_routes.h"
 
 #include "tests/unit/model/fixture.h"

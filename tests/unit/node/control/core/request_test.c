@@ -1,4 +1,4 @@
-/* Requests on their way between nodes: there and back, and garbage. */
+/* Requests forwarded between nodes: round trips and malformed input. */
 #include "node/control/core/request_internal.h"
 
 #include "base/rng.h"

@@ -1,4 +1,4 @@
-/* What is recorded of a name comes back as it was, and nothing else does. */
+/* Discovery records round-trip, and malformed ones do not decode. */
 #include "node/control/discovery/discover_record.h"
 
 #include <setjmp.h>

@@ -1,4 +1,4 @@
-/* Sets by order, limit and weight; when to ask again. */
+/* Endpoint sets: order, limit and weights, and when to resolve again. */
 #include "node/control/discovery/discover_set.h"
 
 #include <setjmp.h>

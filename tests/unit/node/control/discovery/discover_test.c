@@ -1,5 +1,5 @@
-/* Names asked of a real server on the loopback, on a real loop. What is waited for is
- * a condition; the limit of time only ends a test that would hang. */
+/* Resolves names with a real server on loopback and a real loop. Tests wait for
+ * conditions; the timeout only ends a test that would hang. */
 #include "node/control/discovery/discover.h"
 
 #include "model/catalog/config_limits.h"

@@ -1,4 +1,4 @@
-/* What a name stands for: agreed on, or found alone. */
+/* Which addresses a name has: those agreed by the cluster, or those resolved locally. */
 #include "node/control/discovery/dns_select.h"
 
 #include <setjmp.h>

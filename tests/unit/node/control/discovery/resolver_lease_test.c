@@ -1,4 +1,4 @@
-/* Who asks the name servers for each region. */
+/* Which node resolves names for each region. */
 #include "node/control/discovery/resolver_lease.h"
 
 #include <setjmp.h>

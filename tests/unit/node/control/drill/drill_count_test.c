@@ -1,5 +1,5 @@
-/* What a drill adds up while nodes come and go. The counting is no part of the room's face,
- * so the file is taken in whole. */
+/* A drill's totals while nodes come and go. The counting functions are private, so this
+ * test includes the source file. */
 #include "node/control/drill/drill.c" /* NOLINT(bugprone-suspicious-include) */
 
 #include <setjmp.h>

@@ -1,4 +1,4 @@
-/* How a Webhook's receiver knows that it was us, and what it asked for. */
+/* Webhook signatures and event filters. */
 #include "node/control/events/webhook.h"
 
 #include "model/kinds/kind_webhook.h"

@@ -1,4 +1,4 @@
-/* Who may look from a browser: a code opens one session, and each ends. */
+/* Dashboard logins: a code opens one session, and every session expires. */
 #include "node/control/inspect/dashboard_session.h"
 
 #include <setjmp.h>

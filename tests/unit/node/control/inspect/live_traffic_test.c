@@ -1,4 +1,4 @@
-/* What the dashboard says of traffic: rates out of counters, the worst first. */
+/* The dashboard's traffic figures: rates computed from counters, worst first. */
 #include "node/control/inspect/live_traffic.h"
 
 #include <setjmp.h>

@@ -1,4 +1,4 @@
-/* When a certificate is to be renewed, and how patiently. */
+/* When a certificate is renewed, and how long retries wait. */
 #include "node/control/keys/renewal.h"
 
 #include <setjmp.h>

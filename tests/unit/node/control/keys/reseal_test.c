@@ -1,4 +1,4 @@
-/* When the cluster key changes, so does all that it seals. */
+/* When the cluster key changes, everything sealed with it is sealed again. */
 #include "tests/unit/store/scratch.h"
 
 #include "node/control/keys/reseal.h"

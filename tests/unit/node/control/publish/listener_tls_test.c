@@ -1,5 +1,4 @@
-/* The TLS of a Listener, from its YAML through tls_contexts.h to what a client meets:
- * handshakes in memory. */
+/* The TLS of a Listener, from its YAML through tls_contexts.h to a handshake in memory. */
 #include "node/control/publish/tls_contexts.h"
 
 #include "base/time.h"

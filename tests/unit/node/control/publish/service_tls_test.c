@@ -1,5 +1,4 @@
-/* What a Service says of `tls`, and the handshake that comes of it with a server in memory.
- */
+/* A Service's `tls` settings, and the resulting handshake with a server in memory. */
 #include "node/control/publish/tls_contexts.h"
 
 #include "base/time.h"

@@ -1,5 +1,5 @@
-/* From Cluster.failover and a Region's fields, by way of an entry of the log, to when a
- * region goes and comes back. Time is simulated, a second a turn. */
+/* How Cluster.failover and a Region's fields, applied through the log, decide when a
+ * region is evacuated and restored. Time is simulated in steps of one second. */
 #include "node/control/traffic/region.h"
 #include "tests/unit/node/control/configured_fixture.h"
 

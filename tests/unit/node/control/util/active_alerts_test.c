@@ -1,4 +1,4 @@
-/* What is wrong is told once, and once more when it is over. */
+/* An alert is reported once when it begins and once when it ends. */
 #include "node/control/util/active_alerts.h"
 
 #include <setjmp.h>

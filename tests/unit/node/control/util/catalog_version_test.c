@@ -1,5 +1,5 @@
-/* An edition read by what changed is the one read from nothing, whatever happened
- * between the two, and says so with far fewer records decoded. */
+/* A catalog version that is loaded incrementally equals one loaded from scratch,
+ * whatever changed in between, and decodes far fewer records. */
 #include "tests/unit/raft/transaction.h"
 #include "tests/unit/store/scratch.h"
 

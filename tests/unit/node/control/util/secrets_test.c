@@ -1,4 +1,5 @@
-/* Secrets in a change: sealed for their place, unchanged where the content is. */
+/* Secrets in a change are sealed for their location, and stay unchanged if their content
+ * does. */
 #include "node/control/util/secrets.h"
 
 #include "base/time.h"

@@ -1,4 +1,4 @@
-/* Counting failures: windows, who gives way, and the tray. */
+/* Failure counting: windows, eviction, and the queue of ban candidates. */
 #include "node/policy/limits/failure_table.h"
 
 #include <arpa/inet.h>

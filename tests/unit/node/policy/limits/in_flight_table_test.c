@@ -1,4 +1,4 @@
-/* Counting who is there. */
+/* Counting requests and connections in flight. */
 #include "node/policy/limits/in_flight_table.h"
 
 #include <pthread.h>

@@ -1,4 +1,4 @@
-/* What a node may let through of a limit that the cluster shares. */
+/* A node's allowance of a cluster-wide limit. */
 #include "node/policy/limits/quota_client.h"
 
 #include <setjmp.h>

@@ -1,4 +1,4 @@
-/* Counting callers: bursts, rates, what gives way. */
+/* Per-client rate limits: bursts, rates and eviction. */
 #include "node/policy/limits/rate_table.h"
 
 #include <pthread.h>

@@ -1,4 +1,4 @@
-/* What came on a route, and from whom most. */
+/* Per-route traffic counts and top clients. */
 #include "node/policy/limits/route_stats.h"
 
 #include "base/hash.h"

@@ -1,4 +1,5 @@
-/* Millions of callers: what counts them does not grow, and who is at his limit stays so. */
+/* With millions of clients the counters do not grow, and a client at its limit stays
+ * limited. */
 #include "node/policy/limits/shared_counters.h"
 
 #include "base/rng.h"

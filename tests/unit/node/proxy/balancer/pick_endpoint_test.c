@@ -1,5 +1,5 @@
-/* Which endpoint a worker of zone a in region eu chooses, by what a Service says: from its
- * YAML, in simulated time, without sockets. */
+/* Which endpoint a worker of zone a in region eu chooses, given a Service's YAML, in
+ * simulated time, without sockets. */
 #include "node/proxy/balancer/pick_endpoint.h"
 
 #include "node/health_state/failure_run.h"

@@ -1,4 +1,4 @@
-/* Region.spill: calls leave the region before all of its endpoints are gone. */
+/* Region.spill: requests leave the region before all of its endpoints are gone. */
 #include "tests/unit/node/proxy/fixture.h"
 
 #define AT    "---\napiVersion: gw/v1\n"

@@ -1,5 +1,5 @@
-/* The PROXY protocol in front of HTTP: whose connection it is, who may say so, and
- * what becomes of those who do not. */
+/* The PROXY protocol in front of HTTP: the client's address, which peers may send the
+ * header, and what happens when it is missing. */
 #include "tests/unit/node/proxy/fixture.h"
 
 static struct origin origin;

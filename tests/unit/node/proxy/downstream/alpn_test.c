@@ -1,6 +1,6 @@
-/* Upstreams that choose their protocol by ALPN: `protocol: auto`, seen through a gateway in
- * front of another one. Between the two stands a line that can be held, so that a handshake
- * is under way while the configuration changes. */
+/* Upstreams that choose their protocol by ALPN: `protocol: auto`, seen through a gateway
+ * in front of another one. The link between them can be paused, so that a handshake is
+ * in progress while the configuration changes. */
 #include "net/tls/tls_server.h"
 #include "net/tls/tls_upstream.h"
 #include "pki/certificate.h"

@@ -1,17 +1,16 @@
-/* The corpus of raw requests once more, over HTTP/2: what of each can be said in fields
- * and frames, against a real gateway that speaks HTTP/1.1 to its upstream. What each
- * must be answered, or why there is nothing to say, is in bad_input_h2.txt, where each
- * case of bad_input.txt has a line.
+/* The corpus of raw requests, converted to HTTP/2 where possible and sent to a real
+ * gateway with an HTTP/1.1 upstream. bad_input_h2.txt has a line for each case of
+ * bad_input.txt: the expected response, or why the case cannot be expressed.
  *
- * A raw request becomes fields as a careless converter would make them of it: its first
- * line is taken apart at the first space and the last, each further line at its first
- * colon, names in small letters, values without white space around them. Where a line
- * goes on, or ends in less than CR LF, the value holds that. The first Host becomes
- * :authority. What follows the empty line is sent as DATA, as much as Content-Length
- * tells where it tells a number, all where there are chunks, and else nothing.
+ * The conversion is deliberately naive. The first line is split at its first and last
+ * space, and each further line at its first colon. Names are lowercased and values
+ * trimmed. A folded line, or a line ending other than CR LF, stays in the value. The
+ * first Host becomes :authority. The bytes after the empty line are sent as DATA:
+ * Content-Length bytes if that is a number, all of them if the case is chunked, and
+ * otherwise none.
  *
- * Cases that told chunks are sent a second time without saying so: then their chunks
- * are a body like any, and have to come through as they are. */
+ * Chunked cases are sent a second time without Transfer-Encoding. Their chunks are then
+ * an ordinary body, and must arrive unchanged. */
 #include "tests/unit/node/proxy/fixture.h"
 
 #include "tests/unit/node/proxy/h2_guest.h"

@@ -1,10 +1,10 @@
 /* The corpus of raw requests, bad_input.txt, against a real gateway.
  *
- * Every case is sent twice, in one piece and byte by byte, since framing that is
- * refused whole must be refused in pieces. The origin is one thread that reads
- * all there is on every connection before it answers anything, and the loopback
- * delivers at once: when the request behind a case is answered, whatever the case
- * let through has been read. So what the upstream saw is compared, not guessed. */
+ * Every case is sent whole and byte by byte, since invalid framing must be rejected
+ * either way. The upstream's single thread reads all available data on every connection
+ * before it responds, and loopback delivers immediately. So when the request after a
+ * case gets its response, everything that the case let through has been read, and can be
+ * compared exactly. */
 #include "tests/unit/node/proxy/fixture.h"
 
 #include "tests/unit/node/proxy/raw_case.h"

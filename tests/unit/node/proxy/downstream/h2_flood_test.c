@@ -1,6 +1,6 @@
-/* Clients that mean to cost more than they pay, over HTTP/2: each kind of flood ends its
- * connection with the error that fits, is counted, holds no memory that grows, and
- * nobody else notices. Frames are made by hand, since a library would not send them. */
+/* HTTP/2 floods. Each kind closes its connection with the right error, is counted, uses
+ * bounded memory, and affects no other client. The test builds the frames itself, since
+ * a library would not send them. */
 #include "tests/unit/node/proxy/fixture.h"
 
 #include "node/proxy/downstream/h2_session.h"

@@ -1,6 +1,5 @@
-/* Clients of HTTP/2 and of HTTP/1.1, and endpoints of both, that do anything at any time,
- * while the configuration changes: nothing may break, and afterwards nothing may be left.
- * The seed is printed; GW_STORM_SEED sets it. */
+/* Random HTTP/2 and HTTP/1.1 clients and endpoints while the configuration changes.
+ * Nothing may crash or leak. The seed is printed; GW_STORM_SEED sets it. */
 #include "tests/unit/node/proxy/fixture.h"
 
 #include "base/rng.h"

@@ -1,5 +1,5 @@
-/* HTTP/2 towards clients: streams, their bodies both ways with back-pressure, what is
- * refused, what is too much, and the end. */
+/* Downstream HTTP/2: streams, bodies in both directions with back-pressure, rejections,
+ * limits and shutdown. */
 #include "tests/unit/node/proxy/fixture.h"
 
 #include "base/time.h"

@@ -1,5 +1,5 @@
-/* The limits of a Listener: who is kept out, who is ended, and that each is counted. Of
- * memory: memory_test.c. */
+/* A Listener's limits: which connections are rejected or closed, and that each is
+ * counted. Memory limits are in memory_test.c. */
 #include "tests/unit/node/proxy/fixture.h"
 
 #include "node/proxy/downstream/client.h"

@@ -1,4 +1,4 @@
-/* How fast a body has to come. */
+/* The minimum transfer rate of a body. */
 #include "node/proxy/downstream/min_body_rate.h"
 
 #include <setjmp.h>

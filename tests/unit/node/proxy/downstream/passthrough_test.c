@@ -1,5 +1,5 @@
-/* Listeners of mode tls-passthrough: which service a name leads to, whatever way its hello
- * comes; that the bytes arrive as they were; and what is told to who is refused. */
+/* Listeners of mode tls-passthrough: routing by server name however the ClientHello is
+ * split, unchanged bytes, and what a rejected client receives. */
 #include "tests/unit/node/proxy/fixture.h"
 
 #include "node/policy/ban_set.h"

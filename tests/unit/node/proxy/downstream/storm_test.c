@@ -1,6 +1,5 @@
-/* Clients and an origin that do anything at any time, while the configuration
- * changes: nothing may break, and afterwards nothing may be left. The seed is
- * printed; GW_STORM_SEED sets it. */
+/* Random client and upstream behaviour while the configuration changes. Nothing may
+ * crash or leak. The seed is printed; GW_STORM_SEED sets it. */
 #include "tests/unit/node/proxy/fixture.h"
 
 #include "base/rng.h"

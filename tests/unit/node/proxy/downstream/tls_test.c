@@ -1,5 +1,5 @@
-/* Clients that come by TLS: what the upstream and the log are told of it, and who is
- * refused. */
+/* Downstream TLS: what the upstream and the log learn about it, and which clients are
+ * rejected. */
 #include "net/tls/tls_server.h"
 #include "net/tls/tls_upstream.h"
 #include "node/observe/access_log.h"

@@ -1,4 +1,4 @@
-/* What the access log says of calls, and what it hides. */
+/* The contents of the access log, and what it redacts. */
 #include "node/observe/access_log.h"
 #include "node/proxy/worker/worker_internal.h"
 #include "tests/unit/node/proxy/fixture.h"

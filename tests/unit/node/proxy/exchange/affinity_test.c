@@ -1,5 +1,5 @@
-/* Where a caller belongs, seen from outside: keys, cookies, sides of a split; and
- * how many requests may be under way. */
+/* Session affinity as a client sees it: hash keys, cookies and traffic splits. Also
+ * limits on concurrent requests. */
 #include "tests/unit/node/proxy/fixture.h"
 
 static struct origin one, two;

@@ -1,4 +1,4 @@
-/* What an upstream hears of how long the gateway waits. */
+/* The header that tells an upstream how long the gateway will wait. */
 #include "tests/unit/node/proxy/fixture.h"
 
 #include "base/time.h"

@@ -1,5 +1,5 @@
-/* What the upstream is told about where a request came from, when the peer is a
- * trusted proxy. (When it is not: request_test.c.) */
+/* Forwarding headers when the peer is a trusted proxy. request_test.c covers untrusted
+ * peers. */
 #include "tests/unit/node/proxy/fixture.h"
 
 static struct origin origin;

@@ -1,4 +1,4 @@
-/* Whose trace a call belongs to, and what is told of it. */
+/* Trace context propagation, and the spans that are recorded. */
 #include "tests/unit/node/proxy/fixture.h"
 
 #include "node/observe/spans.h"

@@ -1,4 +1,5 @@
-/* Tokens on the path: who is let in, who is forged, what the upstream is told. */
+/* JWT authentication in the proxy: accepted tokens, forged tokens, and what the upstream
+ * receives. */
 #include "tests/unit/node/proxy/fixture.h"
 
 #include "tests/unit/pki/issuer.h"

@@ -1,5 +1,5 @@
-/* Who calls, and whether he may: what passes, what is refused, what the upstream is told.
- */
+/* Authentication and authorization: accepted requests, rejected requests, and what the
+ * upstream receives. */
 #include "tests/unit/node/proxy/fixture.h"
 
 #include "node/policy/limits/shared_counters.h"

@@ -1,4 +1,5 @@
-/* Whom a worker hands over to be banned. What control makes of it: e2e/bans_test.sh. */
+/* Which clients a worker reports as ban candidates. e2e/bans_test.sh covers the control
+ * plane's part. */
 #include "tests/unit/node/proxy/fixture.h"
 
 #include "node/policy/limits/shared_counters.h"

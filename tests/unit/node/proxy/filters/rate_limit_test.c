@@ -1,4 +1,5 @@
-/* Rate limits on the path: what passes, what is told, what is counted together. */
+/* Rate limits in the proxy: admitted requests, response headers, and which requests
+ * share a counter. */
 #include "tests/unit/node/proxy/fixture.h"
 
 #include "node/policy/limits/shared_counters.h"

@@ -1,5 +1,5 @@
-/* What a route does besides passing a call on: other origins, closed for work, a way
- * out when the service is gone, copies for a second service. */
+/* Route actions besides forwarding: CORS, maintenance mode, a fallback for an
+ * unavailable service, and mirroring. */
 #include "tests/unit/node/proxy/fixture.h"
 
 #include "node/proxy/worker/worker_internal.h"

@@ -1,5 +1,5 @@
-/* Large bodies both ways: all bytes, in order, and no more of them in memory than
- * the sockets' own buffers and one read. */
+/* Large bodies in both directions arrive complete and in order, with no more in memory
+ * than the socket buffers and one read. */
 #include "tests/unit/node/proxy/fixture.h"
 
 static struct origin origin;

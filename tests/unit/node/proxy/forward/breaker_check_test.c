@@ -1,4 +1,4 @@
-/* What the board says, calls obey; what became of them, the board hears. */
+/* Requests obey the health state, and their outcomes are recorded in it. */
 #include "tests/unit/node/proxy/fixture.h"
 
 static struct origin one, two;

@@ -1,4 +1,4 @@
-/* Who may be under way at once, and who waits. */
+/* The bulkhead: which requests run concurrently, and which are queued. */
 #include "tests/unit/node/proxy/fixture.h"
 
 #include "node/policy/limits/shared_counters.h"

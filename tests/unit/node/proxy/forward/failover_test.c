@@ -1,6 +1,6 @@
 /* Failover on the node's own evidence: refused connections, hangs and crashes. No health
- * thread runs here, so the board says that every endpoint is up unless a test changes it.
- */
+ * thread runs here, so the health state says that every endpoint is up unless a test
+ * changes it. */
 #include "tests/unit/node/proxy/fixture.h"
 
 #include <poll.h>

@@ -1,4 +1,4 @@
-/* A second attempt while the first waits. */
+/* Hedging: a second attempt while the first is pending. */
 #include "tests/unit/node/proxy/fixture.h"
 
 #include "tests/unit/node/proxy/h2_origin.h"

@@ -1,5 +1,5 @@
-/* Service.proxyProtocol: what an endpoint is told of whose connection it gets, before
- * anything else; and that no connection of one client serves another. */
+/* Service.proxyProtocol: an endpoint first receives the client's address, and no
+ * upstream connection is shared between clients. */
 #include "tests/unit/node/proxy/fixture.h"
 
 static struct gateway gateway;

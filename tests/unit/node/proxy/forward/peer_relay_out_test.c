@@ -1,5 +1,5 @@
-/* Calls by way of another gateway, and for one. In plain text: who may do so is the
- * business of TLS (unit/net/tls/tls_peer_verify_test.c). */
+/* Requests relayed through another gateway, and for one. The test uses plain text,
+ * because authorization is done by TLS (unit/net/tls/tls_peer_verify_test.c). */
 #include "node/proxy/downstream/client.h"
 #include "tests/unit/node/proxy/fixture.h"
 

@@ -1,5 +1,5 @@
-/* Listeners of mode tcp: bytes both ways as they are, ends of either side, endpoints
- * that are not there, limits, silence, and whose connection it was. */
+/* Listeners of mode tcp: unchanged bytes in both directions, closes by either side,
+ * unavailable endpoints, limits, idle timeouts and the client's address. */
 #include "tests/unit/node/proxy/fixture.h"
 
 #include <poll.h>

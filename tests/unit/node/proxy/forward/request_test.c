@@ -1,5 +1,4 @@
-/* Requests and their answers through a worker: framing, order, forwarding,
- * refusals. */
+/* Requests and responses through a worker: framing, order, forwarding and rejections. */
 #include "tests/unit/node/proxy/fixture.h"
 
 static struct origin origin;

@@ -1,4 +1,4 @@
-/* Attempts: which endpoint, how long, how often, and what a client sees of it. */
+/* Attempts and retries: endpoint choice, timeouts, counts, and what the client sees. */
 #include "tests/unit/node/proxy/fixture.h"
 
 #include "tests/lib/hosts.h"

@@ -1,5 +1,5 @@
-/* The finer points of HTTP/1.1 on the way through: interim answers, expectations,
- * trailers, half-closed and impatient peers. */
+/* HTTP/1.1 details: interim responses, Expect, trailers, and peers that half-close or do
+ * not wait. */
 #include "tests/unit/node/proxy/fixture.h"
 
 static struct origin origin;

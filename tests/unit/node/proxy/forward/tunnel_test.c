@@ -1,5 +1,5 @@
-/* Upgrades: what becomes a tunnel and what does not, both ways, with back-pressure,
- * ends on either side, and silence. */
+/* Upgrades: which requests become tunnels, data in both directions with back-pressure,
+ * closes by either side, and idle timeouts. */
 #include "tests/unit/node/proxy/fixture.h"
 
 static struct origin origin;

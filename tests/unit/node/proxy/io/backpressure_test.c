@@ -1,4 +1,5 @@
-/* Who reads when memory is used up: nobody, then one after another, then all. */
+/* Reading when memory is exhausted: first no connection reads, then one at a time, then
+ * all. */
 #include "node/proxy/io/backpressure.h"
 
 #include <setjmp.h>

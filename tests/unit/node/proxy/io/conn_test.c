@@ -1,5 +1,5 @@
-/* The kernel tells of news once: each way in which a flow could be left with bytes, or an
- * end, that it never reads. */
+/* Edge-triggered events are reported once. Tests each way in which a connection could
+ * miss pending bytes or a close. */
 #include "node/proxy/io/conn.h"
 
 #include <netinet/in.h>

@@ -1,5 +1,5 @@
-/* TLS in flows: two flows on one loop, or one against a peer whose every byte the test
- * moves by hand. */
+/* TLS connections: two on one loop, or one against a peer whose bytes the test moves
+ * itself. */
 #include "node/proxy/io/conn_tls.h"
 
 #include "pki/certificate.h"

@@ -1,4 +1,5 @@
-/* Flows that are served together: each sends back what it reads, turn by turn. */
+/* Connections served in one batch: each echoes what it reads, one loop iteration at a
+ * time. */
 #include "node/proxy/io/conn.h"
 
 #include <errno.h>

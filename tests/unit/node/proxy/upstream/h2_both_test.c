@@ -1,5 +1,5 @@
-/* HTTP/2 on both sides, as gRPC has it: what a stream of one becomes as a stream of the
- * other, while the endpoint says no, goes away, or either side stands still. */
+/* HTTP/2 on both sides, as with gRPC: how a downstream stream maps to an upstream stream
+ * when the endpoint refuses it, goes away, or either side stalls. */
 #include "tests/unit/node/proxy/fixture.h"
 
 #include "tests/unit/node/proxy/h2_guest.h"

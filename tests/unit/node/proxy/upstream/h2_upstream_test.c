@@ -1,4 +1,4 @@
-/* HTTP/2 towards endpoints: what becomes of requests that share a connection. */
+/* Upstream HTTP/2: requests that share a connection. */
 #include "tests/unit/node/proxy/fixture.h"
 
 #include "tests/unit/node/proxy/h2_origin.h"

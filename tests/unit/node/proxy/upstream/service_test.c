@@ -1,7 +1,8 @@
-/* The times and limits of a Service, seen from outside.
+/* A Service's timeouts and limits, as a client sees them.
  *
- * No time is measured. Two Services differ in one field, and the patient one is called
- * first: when the hasty one has given up, that must still be waiting. */
+ * No time is measured. Two Services differ in one field, and the one with the longer
+ * timeout gets its request first. When the other has timed out, the first must still be
+ * waiting. */
 #include "tests/unit/node/proxy/fixture.h"
 
 #include <poll.h>

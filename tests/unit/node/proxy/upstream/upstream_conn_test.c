@@ -1,5 +1,5 @@
-/* What comes from an endpoint, or a client, at an awkward moment. The test is the endpoint,
- * and holds the worker between two turns to say what comes in the same one. */
+/* Data from an endpoint or a client at awkward moments. The test plays the endpoint, and
+ * pauses the worker between two loop iterations to control which events arrive together. */
 #include "tests/unit/node/proxy/fixture.h"
 
 #include "tests/unit/node/proxy/h2_guest.h"

@@ -1,5 +1,5 @@
-/* Headers that the configuration sets, adds or removes: there is one of what is set, and
- * none of what is removed, be it the gateway's own. */
+/* Headers that the configuration sets, adds or removes. A set header appears once and a
+ * removed one not at all, even if the gateway itself generates it. */
 #include "tests/unit/node/proxy/fixture.h"
 
 static struct origin origin;

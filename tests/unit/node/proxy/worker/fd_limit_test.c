@@ -1,5 +1,5 @@
-/* A worker that runs out of sockets: who makes way, who never does, and that no endpoint is
- * blamed for it. */
+/* A worker that runs out of sockets: which connections are evicted, which never are, and
+ * that no endpoint is blamed. */
 #include "tests/unit/node/proxy/fixture.h"
 
 #include "node/proxy/downstream/reclaim.h"

@@ -1,4 +1,4 @@
-/* What a worker tells of its load, which entry steering weighs the node by. */
+/* The load that a worker reports, which DNS steering uses to weight the node. */
 #include "tests/unit/node/proxy/fixture.h"
 
 static struct origin origin;

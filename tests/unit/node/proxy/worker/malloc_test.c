@@ -1,5 +1,5 @@
-/* A worker that is warm asks nobody for memory: the allocator is ours here, and counts
- * what the worker's thread asks for, libuv included. */
+/* A warmed-up worker does not allocate. This test replaces the allocator and counts the
+ * allocations of the worker's thread, including libuv's. */
 #include "tests/unit/node/proxy/fixture.h"
 
 #include "net/tls/tls_alloc_cache.h"

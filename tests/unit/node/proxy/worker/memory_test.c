@@ -1,5 +1,5 @@
-/* The node's memory for bytes that wait: what is refused above it, what is not read, and
- * that all goes on, by itself where nothing becomes free. */
+/* The node's limit on buffered bytes: what is rejected above it, which reads pause, and
+ * that traffic resumes even if no memory is freed. */
 #include "tests/unit/node/proxy/fixture.h"
 
 #include "node/proxy/downstream/client.h"

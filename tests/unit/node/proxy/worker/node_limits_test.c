@@ -1,5 +1,5 @@
 /* Limits hold for the node, whichever workers the connections are on. Two real workers
- * share the ledger of a node that is said to have 16. */
+ * share the ledger of a node configured for 16. */
 #include "tests/unit/node/proxy/fixture.h"
 
 #include "node/policy/limits/shared_counters.h"

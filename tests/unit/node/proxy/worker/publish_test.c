@@ -1,5 +1,5 @@
-/* Publishing under load, Listeners that come and go, draining, and memory: what
- * changes about a worker while it serves. */
+/* Changes to a serving worker: publishing under load, added and removed Listeners,
+ * draining and memory. */
 #include "node/observe/access_log.h"
 #include "tests/unit/node/proxy/fixture.h"
 
