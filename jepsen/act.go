@@ -144,7 +144,7 @@ func (c *cluster) act(number int, n *nemesis) *result {
 	}
 	watched := watch.finish(groups, c.o.out)
 	r.cells = append(r.cells, cell{watch.name(), n.name, append(watched, r.wrong...), len(watched)},
-		cell{churn.name(), n.name, append(churned, r.wrong...), 0}) // no sign of a planted bug
+		cell{churn.name(), n.name, append(churned, r.wrong...), 0}) // no sign of an injected bug
 	r.also = fmt.Sprintf("%s; %d transfers %s", watch.summary(), churn.transfers, strings.Join(churn.did, ", "))
 	c.clean()
 	r.operations, r.outcomes = h.count(), h.outcomes()

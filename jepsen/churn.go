@@ -29,7 +29,7 @@ type churn struct {
 
 	removed   map[string]bool // ids that shall never be seen again
 	joins     *node           // is out, and has to come in again
-	leaving   *node           // was asked to go, and nobody knows whether it will
+	leaving   *node           // removal was requested, and its outcome is unknown
 	demoted   string
 	transfers int
 	did       []string
@@ -168,7 +168,7 @@ func (h *churn) rejoin(limit time.Duration) {
 			return false
 		}
 		os.RemoveAll(n.data)
-		// A join that was cut short may have made a member that nobody is.
+		// An interrupted join may have left a member record without a node.
 		for _, m := range h.cluster.members() {
 			if m.Name == n.name {
 				h.removed[m.ID] = true

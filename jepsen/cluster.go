@@ -133,7 +133,7 @@ func (n *node) adapt() error {
 	}
 	was := fmt.Sprintf("listen: %q}", n.health)
 	changed := strings.Replace(string(text), was, fmt.Sprintf(`listen: %q, metricsFrom: ["198.18.0.0/15"]}`, n.health), 1)
-	// Drained in no time, since nobody but us uses it; and its disk is small.
+	// A short drain, since the harness is the only client, and settings for a small disk.
 	changed += "drain: {delay: 200ms, wait: 2s}\nstore: {minFree: 16MiB}\n"
 	return os.WriteFile(path, []byte(changed), 0644)
 }
@@ -275,7 +275,8 @@ func (c *cluster) found() error {
 	return c.waitVoters(nodeCount, 60*time.Second)
 }
 
-// plant starts all nodes anew with the bug: it is to be found by clients, not by the founding.
+// plant restarts all nodes with the injected bug, so that clients find it rather than
+// cluster creation.
 func (c *cluster) plant() error {
 	c.isPlanted = true
 	for _, n := range c.nodes {

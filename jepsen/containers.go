@@ -52,7 +52,7 @@ func (o *options) containersUp() ([]byte, error) {
 	var said []byte
 	var err error
 	subnet := 0
-	for try := 0; try < subnets; try++ { // one that nobody has
+	for try := 0; try < subnets; try++ { // find an unused subnet
 		subnet = firstSubnet + (os.Getpid()+try)%subnets
 		said, err = exec.Command("docker", "network", "create", "--internal", "--label", containerLabel+"="+o.lab,
 			"--subnet", fmt.Sprintf("198.18.%d.0/24", subnet), "gw-"+o.lab).CombinedOutput()

@@ -16,7 +16,7 @@ type nemesis struct {
 	once func(c *cluster, random *rand.Rand) (func() error, error)
 	// rounds of it; 0: the usual.
 	rounds int
-	// It ends and starts processes: nobody else may meanwhile.
+	// It stops and starts processes, so nothing else may do so meanwhile.
 	ownsProcesses bool
 	// It needs five voters to be what it says.
 	needsFive bool
@@ -122,9 +122,9 @@ func networkNemeses() []*nemesis {
 		cut("one-way", func(c *cluster, random *rand.Rand) []string {
 			list := c.shuffled(random)
 			if random.Intn(2) == 0 {
-				return []string{"oneway", list[0].host, hostsOf(list[1:])} // nobody hears the leader
+				return []string{"oneway", list[0].host, hostsOf(list[1:])} // the leader's packets are dropped
 			}
-			return []string{"oneway", hostsOf(list[1:]), list[0].host} // the leader hears nobody
+			return []string{"oneway", hostsOf(list[1:]), list[0].host} // packets to the leader are dropped
 		}),
 		cut("ring", func(c *cluster, random *rand.Rand) []string { return []string{"ring"} }),
 		cut("bridge", func(c *cluster, random *rand.Rand) []string {

@@ -66,8 +66,8 @@ func lacksStrace(*cluster) string {
 
 const diskCalls = "fsync,fdatasync,msync,pwrite64,pwritev,pwritev2,ftruncate,sync_file_range"
 
-// ioErrorOnce lets every write to the disk of one node fail. Its member halts for the life of
-// the process; so it is started anew when the disk is well again.
+// ioErrorOnce fails every write to one node's disk. Its member halts for the life of the
+// process, so it is restarted when the disk has recovered.
 func ioErrorOnce(c *cluster, random *rand.Rand) (func() error, error) {
 	n := c.shuffled(random)[random.Intn(2)] // the leader, or another
 	said := &bytes.Buffer{}

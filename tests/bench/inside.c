@@ -83,7 +83,7 @@ static void on_send(void *owner, uint64_t to, struct slice message, bool bulk)
 static void on_dump_wanted(void *owner, uint64_t to)
 {
     (void)owner;
-    (void)to; /* nobody lags here */
+    (void)to; /* no follower lags here */
 }
 
 static void on_reply(void *owner, void *tag, const struct replica_reply *reply)

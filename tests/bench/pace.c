@@ -150,7 +150,7 @@ int main(int argc, char **argv)
             ask(due_ns);
             sent++;
         }
-        /* Whoever has not answered two seconds after the end does not. */
+        /* Stop waiting for responses two seconds after the end. */
         if (now > began_ns + (uint64_t)((seconds + 2) * 1e9))
             break;
         const uint64_t wait_ns =

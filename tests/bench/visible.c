@@ -97,7 +97,7 @@ static int dial_unix(const char *path)
     return fd;
 }
 
-/* A socket belongs to the namespace it was made in, whoever uses it. */
+/* A socket stays in the namespace where it was created, wherever it is used. */
 static int dial_proxy(const char *target, const char *netns)
 {
     struct sockaddr_in address = {.sin_family = AF_INET};

@@ -78,7 +78,7 @@ far() ( # MS
     gw 1 apply --timeout 20s -f - >/dev/null 2>&1 \
         <<<'{"apiVersion":"gw/v1","kind":"Cluster","metadata":{"name":"story"},"spec":{"raft":{"profile":"wan"}}}' || exit 1
     lab wan all delay "$(($1 / 2))ms" || exit 1
-    # What is known of the way is the least round trip of a link: links made anew know the long one.
+    # A link remembers its lowest round-trip time, so only new links measure the longer one.
     for i in 1 2 3; do node_stop "$i"; node_start "$i"; done
     wait_until 30 healthy 1 || { echo "the cluster does not come together over $1 ms" >&2; exit 1; }
     measure "$1-ms" "$lab_name"

@@ -62,7 +62,7 @@ func ended() <-chan struct{} {
 	return done
 }
 
-// check prints a result. A story counts what is not ok by the status of this process.
+// check prints a result. The calling test detects failures by the exit status.
 func check(name string, err error) error {
 	if err == nil {
 		fmt.Println("ok " + name)

@@ -34,7 +34,7 @@ func serve(httpAddress, grpcAddress, reportFile string) error {
 	})
 	pages.HandleFunc("/report", func(w http.ResponseWriter, r *http.Request) {
 		report, err := io.ReadAll(r.Body)
-		if err == nil { // whole or not there, for whoever waits for it
+		if err == nil { // atomic, so that a reader never sees part of it
 			err = os.WriteFile(reportFile+".new", report, 0o644)
 		}
 		if err == nil {

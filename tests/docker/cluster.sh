@@ -38,7 +38,7 @@ docker_close() {
         tail -n 40 "$dir/compose.log"
         dc logs --no-color --tail 40
     fi
-    # By label, as compose finds them, in a session of its own: what is left is removed also when the story is killed
+    # By label, as compose finds them, in a session of its own: what is left is removed also when the test is killed
     # meanwhile, as it is five seconds after its limit on time.
     export -f made
     project=$project setsid bash -c 'made ps -a | xargs -r docker rm -fv

@@ -22,7 +22,8 @@ took=$(connects 5 eu/9001 10)
 note "a connect from ap to eu takes $took s"
 check "packets take the way there and back" awk -v took="$took" 'BEGIN { exit !(took + 0 >= 0.16) }'
 
-# Any node, one after the other, by the engine's own kill. It stays down, so that nobody waits for a policy.
+# Kill each node in turn through the container engine. It stays down, so the test does not wait for
+# a restart policy.
 serve_without() { # I
     local i
     for i in 1 2 3 4 5; do [ "$i" = "$1" ] || serves "$i" /hello || return 1; done

@@ -26,7 +26,7 @@ refused "none to keep" "{every: 1h, dir: $backups, keep: 0}" 'keep'
 node_start 1
 wait_until 15 node_is_up 1
 
-# Somebody else's files in the same place, and one of ours that is old.
+# Unrelated files in the same directory, and an old backup of this node.
 touch "$backups/notes.txt" "$backups/us-1-20200101T000000Z-r1.gwsnap" "$backups/eu-1-extra-20200101T000000Z-r1.gwsnap"
 : >"$backups/eu-1-20200101T000000Z-r1.gwsnap"
 ours() { ls "$backups" | grep -cE '^eu-1-20[0-9]{6}T[0-9]{6}Z-r[0-9]+\.gwsnap$'; }

@@ -12,7 +12,7 @@ basic | sed 's|\[http/1.1\]|[http/1.1, h2]|' | apply 1 >/dev/null && wait_until 
 finds() { gw 1 doctor >out 2>err; grep -qE "$1" out; }
 not() { ! "$@"; }
 
-# For the doctor, later: a breaker opens, and then nobody calls.
+# For a later doctor check: a breaker opens, and then no requests arrive.
 gone=$(ports 1)
 apply 1 --wait all >/dev/null <<YAML || not_ok "a service without checks is applied"
 apiVersion: gw/v1

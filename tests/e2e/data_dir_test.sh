@@ -66,7 +66,7 @@ note "the marked route stands at ${#places[@]} places of data.mdb"
 damaged
 flip "$dir/damaged/data.mdb" "${places[@]}"
 refuses "a bit flipped in log and record" "$dir/damaged" '(damaged|checksum)'
-# One by one: a place is the log, the record, its history, or a page that is free and matters to nobody.
+# One at a time: each position is in the log, the record, its history, or an unused free page.
 hits=0
 for place in "${places[@]}"; do
     damaged
@@ -119,7 +119,7 @@ refuses "the data of another cluster" "$dir/damaged" '(another cluster|cluster .
 # After all this the original is as good as before.
 node_start 1
 check "the undamaged directory serves" wait_until 10 serves 1 /marker
-# Keys and certificates that are missing, or of somebody else.
+# Keys and certificates that are missing or belong to another identity.
 "$GW_BIN/gwctl" cluster init -q --data-dir "$dir/foreign" --name zz-1 --region eu --peer "127.0.0.1:$(ports 1)" >/dev/null ||
     not_ok "another cluster is founded"
 for file in node.pem node.key ca.pem cluster.key data.mdb; do

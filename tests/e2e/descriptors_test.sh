@@ -31,8 +31,8 @@ for i in 1 2; do
     done
 done
 for i in 1 2; do check "on node $i the slow make way" wait_until 30 displaced $i 1000; done
-# They keep their connections, and open no more: whoever stands still between his connect and his request while a hundred
-# others come is displaced like them, and on a busy machine curl may.
+# They keep their connections and open no more. A client that pauses between connect and request
+# while a hundred others arrive is evicted like them, which can happen to curl on a busy machine.
 kill -STOP "${slow[@]}"
 
 # Each on a connection of its own.

@@ -85,7 +85,7 @@ node_start 1
 check "a node that starts is up" wait_until 15 node_is_up 1
 check "and has asked before it serves" are ab
 
-# RFC 2782: the next priority is for when nobody of the best one can be reached.
+# RFC 2782: the next priority is used only when no target of the best one is reachable.
 names "$(srv 10 a)" "$(srv 20 c)" "${hosts[@]}"
 check "one of the best priority gets all" wait_until 10 are a
 kill -9 "${upstream_pid[a]}"

@@ -43,7 +43,8 @@ reported() { jq -r ".report.$1" "$dir/out"; }
 all_well() { local i; for i in 1 2 3; do healthy "$i" || return 1; done; }
 region_state() { gw "$1" region list -o json 2>/dev/null | jq -r ".regions[] | select(.name == \"$2\") | .state"; }
 
-# Somebody who changes the configuration all the while: a line "MS NAME" for each write that was acknowledged.
+# A background writer changes the configuration continuously, and logs "MS NAME" for each
+# acknowledged write.
 keep_writing() { # PREFIX
     local n=0
     while [ ! -e "$dir/over" ]; do
@@ -58,7 +59,8 @@ missing_writes() {
         gw "$i" get route -o name | sed 's|.*/||' | sort | comm -13 - <(cut -d' ' -f2 "$dir/written" | sort)
     done | sort -u | wc -l
 }
-# And somebody who looks at what is decided: who leads, and what is out. Each look stands between two times.
+# A background reader samples the leader and what is out of traffic. Each sample has a start and an
+# end time.
 look() { echo "[$(now_ms), $(curl -s --max-time 5 --unix-socket "${data[$runner]}/admin.sock" -w , 'http://x/v1/{cluster/status,regions,health}') $(now_ms)]"; }
 keep_looking() { while [ ! -e "$dir/over" ]; do look && sleep 0.1; done >>"$dir/looks"; }
 # [the last moment at which nothing was decided, the first at which something was, or null], in ms from BEGUN.
@@ -223,7 +225,7 @@ check "which comes back" wait_until 20 all_well
 expect 0 "a snapshot is restored beside the node, and is the same" gw 3 drill run restore
 says "with the time it took" '^restored in  *[0-9]+ ms' '^result  *met'
 
-# Aborted by hand, and left alone by whoever waited.
+# A drill is aborted manually, and is not aborted when the command that waits for it ends.
 runner=$(follower)
 id=$(gw "$runner" drill run evacuate --region ap --for 60s --detach)
 check "a region is away" wait_until 5 eval '[ "$(region_state 1 ap)" = evacuated ]'

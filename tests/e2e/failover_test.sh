@@ -31,7 +31,8 @@ for i in 1 2 3; do
 done
 check "no election in $busy seconds of full load" [ "$(term 1)" = "$first" ]
 
-# A follower is stopped for longer than any timeout, and goes on: it disturbs nobody.
+# A follower that is paused for longer than any timeout does not disturb the cluster when it
+# resumes.
 lead=$(leader)
 mapfile -t rest < <(others "$lead")
 node_pause "${rest[0]}"

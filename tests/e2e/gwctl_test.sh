@@ -146,7 +146,7 @@ expect 3 "a long wait on a terminal" on_terminal cluster wait --voters 3 --timeo
 says "says what for, and takes the line away" $'\e\\[K[0-9]+s  [^\r]*voter' $'\e\\[Kgwctl: timed out waiting for the cluster'
 expect 6 "no gwd there" "$GW_BIN/gwctl" -e "unix:$dir/none.sock" cluster status
 says "says what to check" 'next: '
-# Whoever failed, -o json tells it in one shape.
+# With -o json, every failure has the same shape, whatever its source.
 is_problem() { is_true 'keys == ["changed","code","detail","errors","revision","status","title","type"] and .code == "'$1'"' err; }
 expect 6 "no gwd there, as JSON" "$GW_BIN/gwctl" -e "unix:$dir/none.sock" -o json cluster status
 check "a problem document" is_problem unreachable

@@ -63,7 +63,7 @@ check "three votes are there" wait_until 30 has_voters 3 "$other"
 expect 0 "writes go on" gw "$other" apply -f <(route after /after)
 expect 0 "it may vote again" gw "$other" cluster role "$old" auto
 
-# A witness votes, stores, and serves nobody.
+# A witness votes and stores the log, but serves no traffic.
 expect 0 "a node becomes a witness" gw 1 cluster role ap-1 witness --timeout 20s
 check "and votes" wait_until 30 has_role ap-1 witness
 closed() { ! curl -s -o /dev/null --max-time 1 "http://127.0.0.1:${proxy[3]}/"; }
@@ -116,7 +116,7 @@ check "it knows, and says that it is not ready" wait_until 10 knows
 expect 0 "writes go on" gw "$one" apply -f <(route later /later)
 check "they do not reach it any more" [ "$(gw "$me" --stale get route later 2>/dev/null)" = "" ]
 
-# It never comes back under its old id; anew it does, under the same name.
+# It never returns under its old id, but can join again under the same name.
 node_kill "$me"
 node_start "$me"
 check "started again it still knows" wait_until 20 knows

@@ -48,7 +48,8 @@ check "its limit is a tenth of what it may have" [ "$(($(buffers limit_bytes) / 
 held_kib() { awk '/^VmData/ { print $2 }' "/proc/${pid[1]}/status"; }
 before=$(held_kib)
 
-# Handshakes that do not end, a record of 16 KiB each: nobody has sent a request yet, and what they take is OpenSSL's.
+# Unfinished handshakes with a 16 KiB record each: no request has been sent yet, and OpenSSL holds
+# the memory.
 held=()
 for i in {1..600}; do
     exec {fd}<>"/dev/tcp/127.0.0.1/$secure" && held+=("$fd")

@@ -12,7 +12,7 @@ for i in 1 2 3; do gw 1 cluster role "${name[$i]}" voter >/dev/null; done # and 
 quarantined() { [ "$(metric "$1" gw_member_quarantined)" = "${2:-1}" ]; }
 degraded() { is_true --arg h "$2" '.health == $h' <<<"$(gw "$1" cluster status -o json 2>/dev/null)"; }
 
-# In peace nobody is: a minute of writes and traffic, and a change of leader.
+# Normal operation quarantines no node: a minute of writes and traffic, and a leader change.
 before=$(for i in 1 2 3; do metric "$i" gw_raft_applied_index; done | sort -n | head -1)
 for i in 1 2 3; do load_start "$i" "peace$i"; done
 until=$(($(date +%s) + 60)) n=0 worst=0

@@ -46,7 +46,7 @@ check "that one is replaced, too" wait_until 60 has_role "${left[0]}" "$lead" st
 check "and three vote" has_voters "${left[0]}" 3
 check "all of them alive" is_true '[.members[] | select(.role == "voter" and .state == "unreachable")] | length == 0' < <(members "${left[0]}")
 
-# Both come back: they stand by, and nobody has to change.
+# Both return as standbys, and no other node changes its role.
 node_start "$dead"
 node_start "$lead"
 check "the dead come back" wait_until 30 healthy "${left[0]}"

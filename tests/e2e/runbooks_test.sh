@@ -36,7 +36,7 @@ systemctl() {
     stop) kill -TERM "${pid[$here]}" 2>/dev/null; wait_until 15 is_over "${pid[$here]}"; pid[here]= ;;
     esac
 }
-# All of them are on one machine, so each needs ports of its own, whoever wrote its gwd.yaml.
+# All nodes are on one machine, so each needs its own ports, however its gwd.yaml was written.
 node_start() {
     local i=$1
     has_own_identity "$i" || return 1

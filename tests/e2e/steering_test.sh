@@ -27,7 +27,7 @@ ask() { local i=$1; shift; tool ask "127.0.0.1:${dns[i]}" "$@"; }
 # The addresses of an answer, in their order, as numbers of nodes.
 named() { ask "$1" gw.test A "${@:2}" | sed -n 's/.* A 127\.0\.1\.//p' | tr -d '\n'; }
 names() { case $(named "$1") in *"$2"*) ;; *) return 1 ;; esac }
-# Chance has a part in answers, so one is not enough to say that somebody is in none.
+# Answers are randomized, so one answer does not prove that a node is never named.
 never_names() { # NODE I…
     local i n
     for i in "${@:2}"; do
@@ -128,7 +128,8 @@ old=${pid[1]}
 kill -USR2 "$old"
 taken_over() { [ "$(cat "${data[1]}/lock")" != "$old" ] && node_is_up 1; }
 check "a program started anew takes over" wait_until 20 taken_over
-# Its first moments are busy ones. Who came anew would have part of it for half a minute.
+# Its first moments are busy. A newly joined node would have only part of its weight for half a
+# minute.
 check "and goes on with all of its load" wait_until 5 full
 check "and answers" wait_until 10 names 1 3
 pid[1]=$(cat "${data[1]}/lock")

@@ -14,7 +14,7 @@ expect 2 "an unknown whom" gw 1 apply -f <(route a /a) --wait world
 says "says what there is" 'quorum, region or all' '^next: '
 expect 0 "region, at a node of another region" gw 3 apply -f <(route a /a) --wait region
 
-# eu-2 stalls: whoever waits for its region is told, whoever does not is not kept.
+# eu-2 stalls: a client that waits for its region is told, and other clients are not delayed.
 node_pause 4
 expect 9 "wait for the region of a node that stalls" gw 1 apply -f <(route b /b) --wait region --timeout 3s
 says "names the laggard, and that the change stands" 'the change is committed.*: eu-2$' '^next: '

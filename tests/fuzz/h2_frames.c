@@ -65,8 +65,8 @@ static void close_at_once(int fd)
     close(fd);
 }
 
-/* Reads to the end, serving the frames to whoever calls meanwhile. What was read first is
- * in `ret_begin`, which has room for 16 bytes. */
+/* Reads to the end, and sends the frames on any upstream connection that arrives
+ * meanwhile. `ret_begin` gets the first 16 bytes. */
 static void read_to_end(int fd, struct slice frames, char *ret_begin)
 {
     struct pollfd fds[3] = {{fd, POLLIN, 0}, {listen_fd, POLLIN, 0}, {-1, POLLIN, 0}};

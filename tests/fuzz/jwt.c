@@ -9,7 +9,7 @@
 
 #include <jansson.h>
 
-/* Of P-256 and Ed25519; nobody has the private halves. */
+/* P-256 and Ed25519 public keys. The fuzzer does not have the private keys. */
 static const char keys[] = "{\"keys\":[{\"kty\":\"EC\",\"crv\":\"P-256\",\"kid\":\"a\","
                            "\"x\":\"f83OJ3D2xF1Bg8vub9tLe1gHMzV76e8Tus9uPHvRVEU\","
                            "\"y\":\"x_FEzRu9m36HLN_tue659LNpXW6pCyStikYjKIWI5a0\"},"

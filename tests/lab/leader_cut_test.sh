@@ -26,7 +26,7 @@ lab heal
 check "joined again, it has what was written without it" wait_until 20 serves "$cut" /second
 check "and all hold the same" wait_until 20 in_sync 1 2 3
 
-# Deaf: the leader hears nobody, but all hear it.
+# The leader can send but not receive.
 deaf=$(leader)
 lab oneway "$(others "$deaf" | sed 's/^/n/' | paste -sd,)" "n$deaf"
 check "a leader that hears nobody gives way" wait_until 15 another_leads "$deaf"
@@ -34,7 +34,7 @@ check "and the others take a write" wait_until 10 applied "$now" fourth
 lab heal
 check "all hold the same again" wait_until 20 in_sync 1 2 3
 
-# Mute: all send to it, and nobody hears it.
+# The leader can receive but not send.
 mute=$(leader)
 lab oneway "n$mute" "$(others "$mute" | sed 's/^/n/' | paste -sd,)"
 check "a leader whom nobody hears is replaced" wait_until 15 another_leads "$mute"

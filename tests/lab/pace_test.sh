@@ -14,7 +14,7 @@ pause() { local end=$(($(now_ms) + $1 * 1000)); wait_until $(($1 + 5)) past "$en
 says_log() { grep -hqE "$2" "${data[$1]}.log"; }
 
 lab wan all delay 75ms || not_ok "the way is long"
-# What is known of the way is the least round trip of a link: links made anew know the long one.
+# A link remembers its lowest round-trip time, so only new links measure the longer one.
 for i in 1 2 3; do node_stop "$i"; node_start "$i"; done
 check "a cluster on profile lan finds together" wait_until 30 healthy 1
 stretched() { says_log "$1" '"election_ms":9[0-9][0-9],"round_trip_ms":15[0-9]'; }

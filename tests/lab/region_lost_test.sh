@@ -133,7 +133,7 @@ check "answers name two regions" names_two_regions 1
 check "the leader is in the region" wait_until 20 hand_to 1
 roam_start dies
 killed=$(wall_ms)
-# No host is left to refuse a connection, or to end one: nobody learns of it but by waiting.
+# No host is left to refuse or close a connection, so only timeouts reveal the loss.
 lab partition n1,n2 rest,c1,c2,c3
 nodes_kill 1 2
 check "the dead region is evacuated" wait_until 40 is 3 eu evacuated

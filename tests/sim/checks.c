@@ -220,8 +220,8 @@ void check_acked(struct sim_node *node, uint64_t index)
                       node->slot, (unsigned long long)index, durable, voters);
 }
 
-/* The only voter of a configuration leads before its disk has the term; where the term
- * is lost with the power, nobody has heard of it, and it may be led again. */
+/* A sole voter leads before its term is on disk. If a power loss erases the term, no
+ * other node has seen it, and it may be led again. */
 void check_boot(struct sim_node *node)
 {
     struct sim *sim = node->sim;
@@ -396,7 +396,7 @@ static void check_equal(struct sim_node *leader, struct sim_node *node)
                       a.sessions != b.sessions ? " sessions" : "");
 }
 
-/* Who has a record is a member, and nobody else is. */
+/* The members are exactly the nodes that have a record. */
 static void check_members(struct sim *sim, const struct sim_node *leader)
 {
     unsigned members = 0;

@@ -269,8 +269,8 @@ static bool encode_request(struct sim *sim, const struct command_header *base,
     return node_update_encode(out, &header, &record);
 }
 
-/* A member is removed once it has no vote any more, as the product's control does it: so
- * nobody refuses whom a quorum may need. */
+/* As in the product, a member is removed only after it has lost its vote, so that no
+ * node rejects a peer that a quorum may need. */
 static bool has_vote(const struct sim_node *leader, uint64_t id)
 {
     for (unsigned i = 0; i < leader->view.server_count; i++) {

@@ -249,7 +249,7 @@ void client_turn(struct sim *sim, int id)
     if (client->operation != NO_OPERATION &&
         sim->history.items[client->operation].sequence == 0) {
         sim->history.items[client->operation].end = OPERATION_VOID;
-        client->operation = NO_OPERATION; /* a read that nobody answered */
+        client->operation = NO_OPERATION; /* a read that got no response */
     }
     find_leader(sim, client);
     struct sim_node *node = &sim->nodes[client->node];

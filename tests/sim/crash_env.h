@@ -22,16 +22,16 @@ void crash_env_free(struct env *env);
 /* The process died: the open write is gone. Faults of the disk end. */
 void crash_env_crash(struct env *env, enum crash_kind kind);
 /* From now on every commit and sync fails: with GW_IO until a crash, or (`is_full`) with
- * GW_DISK_LOW until told otherwise, crash or not. */
+ * GW_DISK_LOW until that is reset, even across a crash. */
 void crash_env_break(struct env *env, bool is_broken);
 void crash_env_fill(struct env *env, bool is_full);
 /* The `nth` disk operation from now on fails with GW_IO, and every later one. */
 void crash_env_fail_at(struct env *env, unsigned nth);
 /* The process dies before the `nth` disk operation from now on: that one and all later
- * ones do nothing. The simulator looks whether it did. */
+ * ones do nothing. The simulator checks whether it did. */
 void crash_env_die_at(struct env *env, unsigned nth);
 bool crash_env_is_dead(const struct env *env);
-/* A disk that says it synced and did not: for a planted bug only. */
+/* A disk that acknowledges syncs without doing them. Only for an injected bug. */
 void crash_env_lie(struct env *env, bool is_lying);
 /* Commits so far, and how many are durable: the difference is at most one. */
 uint64_t crash_env_commits(const struct env *env);

@@ -21,15 +21,15 @@
 #include "tests/sim/sim.h"
 
 #define HEALTH_SERVICES  SCHEDULE_SERVICES
-#define HEALTH_ENDPOINTS 2 /* of each */
-/* The way out of a region, with HEALTH_SERVICES of them only
+#define HEALTH_ENDPOINTS 2 /* per Service */
+/* A region's egress path, only in runs with HEALTH_SERVICES Services
  * (resilience/breaker/egress_breaker.h). */
 #define HEALTH_WAY     (HEALTH_SERVICES * (1 + HEALTH_ENDPOINTS))
 #define HEALTH_NAMES   (HEALTH_WAY + 1)
 #define HEALTH_REGIONS 3
 #define HEALTH_KEYS    (HEALTH_NAMES * HEALTH_REGIONS)
 #define HEALTH_TURN_US 100000
-#define HEALTH_POISON  666 /* a client whose calls fail while FAULT_POISON lasts */
+#define HEALTH_POISON  666 /* a client whose requests fail during FAULT_POISON */
 #define HEALTH_ROUTES  2   /* clients above HEALTH_POISON use the second, and fail too */
 #define HEALTH_LATE_US                                                \
     15000000 /* evidence is fresh for 10 s, and then an entry is made \
@@ -38,12 +38,12 @@
 /* A name as a machine sees it: number 0 is a Service, the next ones its endpoints. */
 struct health_tag {
     struct observer_word word;
-    struct observer_probe probe; /* number 0: none wanted, or it is under way */
+    struct observer_probe probe; /* number 0: none wanted, or in flight */
     uint64_t asked_ms;
     unsigned failed, succeeded; /* checks in a row */
 };
 
-/* What comes back to health_reply. */
+/* The kinds of proposal that health_reply completes. */
 enum health_proposal {
     PROPOSED_ACTS = 1,
     PROPOSED_FORCE,
@@ -53,7 +53,7 @@ enum health_proposal {
     PROPOSED_LIE
 };
 
-/* One life of a machine. */
+/* A machine's health state, from one boot to the next. */
 struct health_node {
     struct sim_node *node;
     struct observer *observer;
@@ -61,34 +61,34 @@ struct health_node {
     uint64_t arbiter_term;
     struct health_tag tags[HEALTH_NAMES];
     struct health_tag route_tags[HEALTH_ROUTES];
-    int way_at; /* the Service that has the way's probe on offer; -1: none */
+    int way_at; /* the Service offering the egress probe; -1: none */
     struct breaker_rules way_rules;
     bool exists[HEALTH_SERVICES];
     uint64_t revision, changed;       /* as last followed */
     uint64_t known[HEALTH_KEYS];      /* modRevision of each record; 0: none */
-    bool are_cut[HEALTH_SERVICES];    /* by the broken way */
-    bool is_configuring, is_forcing;  /* a command of the operator's is under way */
-    unsigned vain;                    /* acts of its that were refused, in a row */
+    bool are_cut[HEALTH_SERVICES];    /* by the broken egress path */
+    bool is_configuring, is_forcing;  /* an operator command is pending */
+    unsigned vain;                    /* its consecutive rejected actions */
     bool is_moving;                   /* likewise one about regions */
-    struct reachability reachability; /* as it saw it while it leads */
+    struct reachability reachability; /* its view while it leads */
     uint64_t reachability_term;
     uint64_t turns;
 };
 
-/* The truth. */
+/* The true state, which no machine sees. */
 struct upstreams {
     uint64_t versions[HEALTH_SERVICES]; /* of their specs, as the operator wants them */
-    bool are_gone[HEALTH_SERVICES];     /* he wants them deleted */
+    bool are_gone[HEALTH_SERVICES];     /* the operator wants them deleted */
     bool is_force_wanted;
     uint64_t force_amount;
     bool is_order_wanted; /* of a region */
     uint64_t order_amount;
-    unsigned rates[HEALTH_SERVICES][SCHEDULE_SLOTS + 1];     /* calls a second */
+    unsigned rates[HEALTH_SERVICES][SCHEDULE_SLOTS + 1];     /* requests per second */
     uint64_t failed_us[HEALTH_SERVICES][SCHEDULE_SLOTS + 1]; /* the upstream's fault */
     uint64_t lied_us[SCHEDULE_SLOTS + 1];
     uint64_t turned_us[SCHEDULE_SLOTS + 1]; /* a machine's last turn */
 
-    /* The last call from a region, let through or not. */
+    /* The last request from a region, admitted or not. */
     uint64_t called_us[HEALTH_SERVICES][HEALTH_REGIONS];
 
     /* served.c: no request may be refused after both. */
@@ -100,14 +100,14 @@ struct upstreams {
         uint64_t flight_until_us; /* of a leased probe */
         const struct sim_node *flight_node;
         uint64_t flight_life; /* its node's epoch */
-        /* What was told of leased ones since it was half-open. */
+        /* The reported results of leased probes since it became half-open. */
         uint64_t told_epoch, probes_passed, probes_failed;
-        int failed_slot; /* whose probe failed last, with no success since; 0: nobody's */
+        int failed_slot; /* the last probe failure since a success; 0: none */
         uint64_t failed_us;
         bool is_confirmed; /* another's failed too */
         uint64_t opened_us;
         uint64_t good_us[SCHEDULE_SLOTS + 1]; /* each node's last good request or probe */
-        /* Of calls, since the state changed, and in the one before. */
+        /* Failed requests in the current state, and in the previous one. */
         unsigned failures[SCHEDULE_SLOTS + 1], failures_before[SCHEDULE_SLOTS + 1];
         uint64_t learnt_ms[SCHEDULE_SLOTS + 1]; /* log time when each node knew of it */
         uint64_t periods, period_us; /* with a success, and when the next may end */
@@ -124,7 +124,7 @@ void health_choose_rules(uint64_t seed);
 /* "s0", "s0/e1:1". */
 struct slice health_name(int name);
 int health_name_of(struct slice name); /* -1: none of them */
-/* So many names are there in this run. */
+/* The number of names in this run. */
 int health_names(const struct sim *sim);
 int health_region(const struct sim *sim, int slot);
 struct slice health_region_name(int region);
@@ -144,19 +144,19 @@ struct observer_time health_time(const struct sim_node *node);
 void health_propose(struct health_node *health, enum health_proposal what,
                     const struct buffer *command);
 
-/* way.c: the hooks of the way's key, its probe by a check, and what must hold. */
+/* way.c: the hooks of the egress key, its probe by a health check, and its invariants. */
 void way_configure(struct health_node *health);
 bool way_hook(void *owner, struct observer_service *ret_path);
 uint64_t way_asked(const struct health_node *health);
-/* Another Service to probe it at; -1: none. */
+/* Another Service to probe the path with; -1: none. */
 int way_choose(struct health_node *health);
-/* What a machine is told of a Service. */
+/* Takes the observer's decision about a Service. */
 void way_said(struct health_node *health, int name, const struct observer_word *word);
-/* A verdict opens: on the way, or on what it may have cut off. */
+/* Checks a verdict that opens, on the egress path or on a Service behind it. */
 void way_check_vote(struct sim *sim, int region, const struct node_vote *vote);
 void way_check_other(struct sim *sim, int number, const struct breaker *after);
 
-/* regions.c: the leader's turn, and what an entry made of it. */
+/* regions.c: the leader's turn, and the effect of an entry. */
 void regions_turn(struct health_node *health);
 void regions_applied(struct sim *sim, struct txn *txn, uint64_t index,
                      const struct command_header *header, struct slice body);
@@ -165,7 +165,7 @@ void regions_applied(struct sim *sim, struct txn *txn, uint64_t index,
 /* NULL: `name` is not a route's. */
 struct health_tag *routes_tag(struct health_node *health, struct slice name);
 bool routes_admit(struct health_node *health, int service, uint64_t client);
-/* Books a request on its route, and adds the route to the endpoint's `news`. */
+/* Records a request on its route, and adds the route to the endpoint's `news`. */
 void routes_hear(struct health_node *health, int service, struct observer_news *news);
 /* Ends the trials that no request took. */
 void routes_turn(struct health_node *health);
@@ -182,17 +182,18 @@ bool upstreams_refuses_connections(const struct fault *fault);
 void upstreams_begin(struct sim *sim);
 void upstreams_fault(struct sim *sim, const struct fault *fault);
 void upstreams_fault_end(struct sim *sim, const struct fault *fault);
-/* Everybody calls everything: so breakers can close. */
+/* Every node sends requests to every Service, so that breakers can close. */
 void upstreams_heal(struct sim *sim);
 bool upstreams_lies(const struct sim *sim, int slot);
-/* Without them, nobody asks for a probe but who has a call. */
+/* Without checks, only a node that has a request asks for a probe. */
 bool upstreams_has_checks(const struct sim *sim, int service);
-/* Calls and checks of a tenth of a second. */
+/* Simulates 100 ms of requests and checks. */
 void upstreams_call(struct health_node *health);
-/* A probe's end: `event` says whose, and how. */
+/* Completes a probe. `event` identifies it and holds the result. */
 void upstreams_answer(struct sim_node *node, const struct sim_event *event);
 
-/* health_checks.c: what became of a call, and of a leased probe as its holder tells it. */
+/* health_checks.c: the outcome of a request, and of a leased probe as its holder reports
+ * it. */
 void health_outcome(struct sim *sim, int key, int slot, bool is_good);
 void health_probed(struct sim_node *node, const struct message_item *item);
 /* After an entry was applied somewhere for the first time. */

@@ -210,7 +210,7 @@ static void check_series_passed(struct sim *sim, int number)
                       SLICE_ARG(health_key(number, space)), holder->slot);
 }
 
-/* A probe failed, and another node's as well, or nobody tried for long enough. */
+/* A probe failed, and either another node's failed too or no other node probed in time. */
 static void check_doubt(struct sim *sim, int number)
 {
     const struct health_key *truth = &sim->upstreams->keys[number];

@@ -33,7 +33,7 @@ struct operation {
     unsigned keys;     /* a register's number, or bits of keys */
     uint64_t sequence; /* of the session; 0: a read */
     uint64_t asked_us, answered_us;
-    uint64_t known;    /* highest revision acknowledged to anybody when it was asked */
+    uint64_t known;    /* highest acknowledged revision when it began */
     uint64_t expected; /* CAS: the value; and its revision */
     uint64_t expected_revision;
     uint64_t value; /* READ: what was seen */
@@ -42,18 +42,18 @@ struct operation {
 };
 
 struct history {
-    struct operation *items; /* a value is its operation's place + 1 */
+    struct operation *items; /* a value is its operation's index + 1 */
     size_t count, capacity;
 };
 
 size_t history_begin(struct history *history, const struct operation *operation);
-/* The first thing that no order explains, as text; NULL: all is well. `ret_undecided`
- * counts registers that were too hard. */
+/* Describes the first result that no order explains, or returns NULL. `ret_undecided`
+ * counts the registers whose search was too expensive. */
 const char *history_judge(const struct history *history, uint64_t *ret_undecided);
 void history_deinit(struct history *history);
 
-/* linear.c: a register's operations, in the order in which they were asked. `operations`
- * are places in the history. */
+/* linear.c: checks a register's operations, given in the order in which they began.
+ * `operations` are indices into the history. */
 enum linear_verdict { LINEAR_YES, LINEAR_NO, LINEAR_TOO_HARD };
 enum linear_verdict linear_judge(const struct history *history, const size_t *operations,
                                  size_t count);

@@ -12,7 +12,7 @@ struct hunt {
     bool stops_at_failure, is_loud; /* loud: failures are printed, shrunk and saved */
     const char *save_dir;           /* or NULL */
 
-    /* What came of it. */
+    /* Results. */
     uint64_t run, failed, failed_seed;
     struct sim_counts counts;
 };
@@ -23,20 +23,20 @@ void hunt_draw(const struct hunt *hunt, uint64_t seed, struct schedule *ret_sche
 void hunt_print_counts(const struct sim_counts *counts);
 /* Runs one schedule in a process of its own. */
 bool hunt_passes(const struct schedule *schedule, bool is_loud);
-/* Takes away what it fails without, for up to 90 s. */
+/* Removes the faults that the failure does not need, for up to 90 s. */
 void hunt_shrink(struct schedule *schedule);
 /* Every *.txt of a directory: each must pass, and find the bug that it names.
  * Returns how many did not; *ret_run: how many there were. */
 unsigned hunt_schedules(const char *dir, unsigned *ret_run);
-/* Each planted bug: the seeds it takes to find it. Returns how many were missed. */
+/* Reports how many seeds it takes to find each injected bug. Returns the number missed. */
 unsigned hunt_plants(uint64_t seeds, uint64_t seconds, unsigned jobs, const char *only,
                      unsigned *ret_run);
-/* Plants it; false: there is no such bug. */
+/* Injects the bug. Returns false if there is no such bug. */
 bool plant_apply(const char *name, struct schedule *schedule);
-/* A kept schedule has found it. */
+/* Records that a saved schedule has found the bug. */
 void plant_shown(const char *name);
-/* After the kept schedules: how many bugs that are theirs to find none of them has found;
- * and how many guards have no bug here at all. */
+/* After the saved schedules: counts the bugs that they should have found and did not,
+ * and the guards that have no injected bug. */
 unsigned plants_unshown(void);
 
 #endif

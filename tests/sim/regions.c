@@ -25,7 +25,7 @@ static const struct region_rules rules = {.keeps_orders = true,
 
 /* ---- what the leader sees ---- */
 
-/* A round trip: links of the product ping each other, whoever leads. */
+/* A round trip: the product's links ping each other, regardless of the leader. */
 static bool is_heard(const struct sim *sim, int from, int by)
 {
     const struct sim_node *node = &sim->nodes[from];

@@ -40,7 +40,7 @@ struct rows_place rows_next(const struct rows *rows, struct rows_place place);
 /* False before the first. */
 bool rows_previous(const struct rows *rows, struct rows_place *place);
 
-/* Each takes the caller's reference and gives the one that took its place. */
+/* Each takes the caller's reference and returns a reference to the new version. */
 struct rows *rows_put(struct rows *rows, bool is_numbered, struct slice key,
                       struct slice value);
 /* Deletes low ≤ key ≤ high. */

@@ -12,7 +12,7 @@
 #include <stdio.h>
 
 #define SCHEDULE_SLOTS    7
-#define SCHEDULE_SERVICES 6 /* at most: then the ways out of regions are looked at, too */
+#define SCHEDULE_SERVICES 6 /* the maximum, which also enables egress checks */
 
 enum fault_kind {
     FAULT_CRASH,
@@ -64,14 +64,14 @@ enum fault_kind {
     FAULT_SERVICE_GONE,
     FAULT_FORCE,
     FAULT_REGION_ORDER,
-    /* With as many Services as there can be. */
+    /* Only with the maximum number of Services. */
     FAULT_WAY,
     FAULT_KINDS
 };
 
-/* What FAULT_HELD holds back of what `a` sends to `b`, or to all where `b` is `a`: its
- * amount is one of these, or libraft's number of a message (1 to 6, without pre-votes),
- * and ten times the milliseconds that it comes late; 0: never. */
+/* Which messages FAULT_HELD delays from `a` to `b`, or to all if `b` is `a`. The amount
+ * is one of these or a libraft message type (1 to 6, without pre-votes), plus ten times
+ * the delay in milliseconds. A delay of 0 drops the message. */
 enum held_what { HELD_ALL = 0, HELD_PRE_VOTE = 7, HELD_PRE_VOTE_RESULT = 8, HELD_DUMP = 9 };
 
 struct fault {
@@ -84,18 +84,18 @@ struct fault {
 struct schedule {
     uint64_t seed, seconds;
     unsigned founders, regions, region_delay_ms, voters;
-    unsigned services; /* 0: nobody has upstreams */
+    unsigned services; /* 0: no upstreams */
     bool is_fifo, gathers;
     unsigned workarounds_off;
     const char *plant;    /* base/injected_bug.h; borrowed, or NULL */
-    bool is_lying;        /* every disk: it says synced and is not */
+    bool is_lying;        /* every disk ignores syncs */
     struct fault *faults; /* owned, by time */
     size_t count;
 };
 
-/* What a kept schedule finds: it must fail with this bug for one of `tries` seeds from its
- * own on, and pass for that seed without it. A bug that shows only where another one is
- * planted too is compared with that one. */
+/* The bug that a saved schedule finds. With the bug, it must fail for one of `tries`
+ * seeds starting at its own; without it, that seed must pass. A bug that shows only
+ * together with another injected bug is compared with that one alone. */
 struct schedule_aim {
     char plant[64], beside[64]; /* "": none */
     unsigned tries;
@@ -103,7 +103,7 @@ struct schedule_aim {
 
 const char *fault_name(enum fault_kind kind);
 void schedule_draw(uint64_t seed, uint64_t seconds, struct schedule *ret_schedule);
-/* With upstreams, which is where most goes wrong. */
+/* Generates a schedule that includes upstreams and their faults. */
 void schedule_draw_upstreams(uint64_t seed, uint64_t seconds,
                              struct schedule *ret_schedule);
 /* Line by line: `seed N`, `seconds N`, `founders N`, `regions N`, `delay MS`, `voters N`,

@@ -6,7 +6,7 @@
  * the seed, or read from a file. A schedule replays exactly (the trace hash proves it).
  * One thread; one run per process, as libraft keeps its heap hook in a global.
  *
- *   world.c    time, events, setup and teardown    clients.c  what clients do
+ *   world.c    time, events, setup and teardown     clients.c  what clients do
  *   nodes.c    machines: lifecycle, disk, clock     history.c  checks of their history
  *   network.c  message delivery and delay           linear.c   linearizability checker
  *   faults.c   fault injection                      checks.c   invariants
@@ -27,8 +27,8 @@
 
 #define SIM_CLIENTS       6
 #define SIM_HEALTH_CLIENT (-1) /* health.c's proposals */
-/* Wall time is this, whole days of a jump, and the simulation's own milliseconds: so a
- * command says when it was proposed, however far the wall clock jumps. */
+/* Wall time is a base, plus whole days of jumps, plus the simulation's milliseconds. A
+ * command thus shows when it was proposed, however far the wall clock jumps. */
 #define SIM_DAY_MS  86400000u
 #define SIM_WALL_MS (19675ull * SIM_DAY_MS)
 
@@ -39,37 +39,37 @@ struct upstreams;
 enum sim_event_type {
     SIM_TICK,
     SIM_MESSAGE,
-    SIM_STEP,      /* the store's disk turns */
+    SIM_STEP,      /* the store's disk runs a step */
     SIM_COMPLETED, /* the store woke the member */
     SIM_DUMP,      /* a dump has been built, or a piece of it read */
     SIM_CLIENT,
     SIM_READ, /* the node `from` may have become able to answer a client's read */
     SIM_OPERATOR,
-    SIM_FAULT,     /* `node`: which of the schedule */
+    SIM_FAULT,     /* `node`: index in the schedule */
     SIM_FAULT_END, /* likewise */
     SIM_RESTART,
     SIM_STOP,   /* a machine is stopped for a while, or taken away */
-    SIM_JOINED, /* a machine begins its life with the id of `size` */
+    SIM_JOINED, /* a machine starts with the id in `size` */
     SIM_HEAL,   /* all faults end */
     SIM_QUIET,
     SIM_END,
     SIM_HEALTH, /* health.c: a node looks at its upstreams */
-    SIM_PROBED, /* what became of a probe of its */
-    SIM_TOLD,   /* what another node tells it about upstreams */
+    SIM_PROBED, /* the result of a node's probe */
+    SIM_TOLD,   /* another node's message about upstreams */
 };
 
 struct sim_event {
     uint64_t at_us, order;
     enum sim_event_type type;
     int node, from;
-    unsigned epoch; /* of the node when it was made: an older life's events are void */
+    unsigned epoch; /* the node's at creation; events of earlier epochs are ignored */
     char *bytes;    /* owned */
     size_t size;
     uint64_t number; /* MESSAGE: its sender; DUMP: which piece, UINT64_MAX: it is built */
     unsigned life;   /* DUMP: of which of the dumps for that slot */
 };
 
-/* A machine. Its Raft id changes when it is wiped and joins anew. */
+/* A machine. Its Raft id changes when it is wiped and joins again. */
 struct sim_node {
     struct sim *sim;
     int slot;
@@ -98,7 +98,7 @@ struct sim_node {
     int64_t wall_days;
     uint64_t paused_until_us;
 
-    /* As the node's control would know and tell. */
+    /* What the node's control plane would know and report. */
     struct membership_plan membership_plan;
     uint64_t membership_plan_at_ms;
     struct membership_plan_node records[MEMBERSHIP_PLAN_NODES];
@@ -121,12 +121,12 @@ struct sim_client {
     uint64_t asked_at_us, acks_healed;
     size_t operation; /* under way; NO_OPERATION: none */
     int node;
-    int reader;          /* who answers the read under way: 0, the leader itself */
+    int reader;          /* the node serving the pending read; 0: the leader */
     uint64_t read_index; /* what it must have visible for that */
     bool is_waiting;
 };
 
-/* What is remembered of an index, whoever reached it first. */
+/* What the first node to reach a log index had there. */
 struct sim_index {
     uint64_t term, hash;   /* committed entry; term 0: unknown */
     uint64_t committed_in; /* a leader of this term or of an earlier one committed it */
@@ -137,7 +137,7 @@ struct sim_index {
 };
 
 struct sim_reign {
-    uint64_t id; /* 0: nobody's */
+    uint64_t id; /* 0: none */
     unsigned epoch;
     bool is_alone;
 };
@@ -171,9 +171,9 @@ struct sim {
     struct sim_client clients[SIM_CLIENTS + 1];
     struct history history;
     uint64_t acked_index;    /* highest index of an acknowledged write */
-    uint64_t wiped_until_us; /* a lost disk is missed for a while */
+    uint64_t wiped_until_us; /* a lost disk counts as a fault until then */
 
-    struct { /* one wish at a time */
+    struct { /* one operation at a time */
         bool has_request, is_waiting, is_giving_up_vote;
         int kind, slot;
         uint64_t id; /* of the machine's last life */
@@ -207,7 +207,7 @@ void sim_say(struct sim *sim, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 struct sim_node *sim_leader(struct sim *sim); /* of the highest term; or NULL */
 struct sim_node *sim_node_of(struct sim *sim, uint64_t id); /* or NULL */
-/* Runs one schedule; the number of violations. Prints what it saw. */
+/* Runs one schedule, prints its findings, and returns the number of violations. */
 int sim_run(const struct schedule *schedule, bool is_loud, struct sim_counts *ret_counts);
 
 /* nodes.c: life, disk, clock */
@@ -215,7 +215,7 @@ bool node_boot(struct sim_node *node);
 void node_crash(struct sim_node *node, enum crash_kind kind);
 void node_wipe(struct sim_node *node);
 void node_event(struct sim_node *node, struct sim_event *event);
-/* After anything was done to a replica: what follows from it. */
+/* Processes the effects of any operation on a replica. */
 void node_settle(struct sim_node *node);
 uint64_t node_now_ms(const struct sim_node *node);
 uint64_t node_wall_ms(const struct sim_node *node);
@@ -223,9 +223,9 @@ void node_drift(struct sim_node *node, int ppm);
 
 /* network.c */
 void network_send(struct sim_node *from, uint64_t to, struct slice message, bool bulk);
-/* Anew, from the faults that last. */
+/* Recomputes the links from the active faults. */
 void network_shape(struct sim *sim);
-/* What is no message of Raft's: on the bulk connection. */
+/* Sends a message that is not Raft's, on the bulk connection. */
 void network_tell(struct sim_node *from, uint64_t to, struct slice message);
 bool network_passes(struct sim_node *to, int from, uint64_t id);
 
@@ -234,10 +234,10 @@ void churn_tick(struct sim_node *node);
 void churn_turn(struct sim *sim);
 void churn_reply(struct sim_node *node, uint64_t sequence,
                  const struct replica_reply *reply);
-/* Whether a machine may go for good now without the cluster losing its quorum. */
+/* Whether a machine can be lost permanently without loss of quorum. */
 bool churn_may_lose(struct sim *sim, const struct sim_node *node);
 bool churn_may_leave(struct sim *sim, const struct sim_node *node);
-/* False: not now. */
+/* Returns false if the change is not possible now. */
 bool churn_request(struct sim *sim, enum fault_kind kind, int slot);
 bool churn_refuses(struct sim_node *node, uint64_t id);
 /* The commands that a founder's log begins with, one for each of `count` machines. */
@@ -251,8 +251,8 @@ void client_reply(struct sim_node *node, void *tag, const struct replica_reply *
  * NO_OPERATION for the operator's. */
 bool client_propose(struct sim_node *node, int client, size_t operation, uint64_t sequence,
                     struct slice command);
-/* The sequence of configuration that the next transaction at this node extends; false:
- * unknown until what is in flight has come back. */
+/* The configuration sequence that this node's next transaction extends. Returns false
+ * while that is unknown because of proposals in flight. */
 bool client_sequence(struct sim_node *node, uint64_t *ret_sequence);
 void client_check_end(struct sim *sim);
 

@@ -68,7 +68,7 @@ static bool hits(const struct sim *sim, size_t index, const struct call *call)
     }
 }
 
-/* Whether it is answered well; *ret_hangs: else nobody answers at all. */
+/* Whether the request succeeds. If not, *ret_hangs says that it gets no response. */
 static bool succeeds(struct sim *sim, const struct call *call, bool *ret_hangs)
 {
     struct upstreams *upstreams = sim->upstreams;
@@ -239,8 +239,8 @@ static bool may_take(const struct health_tag *tag, uint64_t client, uint64_t now
 
 /* ---- calls ---- */
 
-/* The endpoint that gets the call: one that takes it, or has a trial to offer; or any.
- * Those that refuse it know that somebody asked. */
+/* Picks an endpoint that accepts the request or offers a trial, or else any. Endpoints
+ * that refuse it record the demand. */
 static int pick(struct health_node *health, int service, uint64_t client, uint64_t now_ms)
 {
     struct sim *sim = health->node->sim;

@@ -244,7 +244,7 @@ static void heal(struct sim *sim)
              (struct sim_event){.at_us = sim->now_us + TOGETHER_US, .type = SIM_QUIET});
 }
 
-/* First nobody asks any more; then, what is still written nobody asked for. */
+/* First all requests stop. Any later write is therefore unprompted. */
 static void quieten(struct sim *sim)
 {
     if (!health_is_settled(sim, false) &&

@@ -13,8 +13,8 @@
 
 #include <cmocka.h>
 
-/* What stands between the braces of `spec: {…}`; the test fails if that is refused.
- * Borrowed: valid until the program ends. */
+/* Decodes the text between the braces of `spec: {…}`, and fails the test if it is
+ * rejected. The result is valid until the program ends. */
 static inline const void *spec_from(const struct schema *schema, const char *fields)
 {
     static struct arena arena;

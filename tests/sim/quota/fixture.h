@@ -10,8 +10,8 @@ struct quota_run {
     bool is_verbose;
     /* out */
     char why[200];             /* empty: nothing was wrong */
-    double admitted, possible; /* calls; possible: min(offered, limit) */
-    bool is_calm;              /* no trouble was drawn */
+    double admitted, possible; /* requests; possible: min(offered, limit) */
+    bool is_calm;              /* the run has no faults */
 };
 
 /* Each returns false when an invariant is broken. */

@@ -18,9 +18,9 @@ struct packet {
     uint64_t at_ms;   /* when it arrives */
     uint64_t life;    /* of the node that asked */
     uint64_t sent_ns; /* on that node's clock */
-    uint64_t tag;     /* the asker's own */
+    uint64_t tag;     /* chosen by the sender */
     bool is_answer;
-    struct buffer payload; /* owned; empty in an answer: the request failed */
+    struct buffer payload; /* owned; empty in a response: the request failed */
 };
 
 struct host {
@@ -56,7 +56,7 @@ struct usage_time network_time(const struct network *network, unsigned node);
 bool network_is_awake(const struct network *network, unsigned node);
 bool network_has_quorum(const struct network *network, unsigned node);
 
-/* Sends a request. One answer comes back, which is empty if either was lost. */
+/* Sends a request. One response comes back, which is empty if either was lost. */
 void network_ask(struct network *network, unsigned from, unsigned to, struct slice payload,
                  uint64_t tag);
 void network_answer(struct network *network, const struct packet *request,
@@ -67,7 +67,7 @@ bool network_receive(struct network *network, struct packet *ret_packet);
 /* Applies a checkpoint of `node`, once. False: no acknowledgement came. */
 bool network_commit(struct network *network, unsigned node, uint64_t sequence,
                     const struct usage_item *items, uint32_t count);
-/* Records what went wrong. Returns false. */
+/* Records a violation. Returns false. */
 bool network_fail(struct network *network, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 

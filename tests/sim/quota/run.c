@@ -51,7 +51,7 @@ struct world {
     uint64_t heals_ms, slow_ms;
     struct quota_record log;
     unsigned leader;
-    uint64_t lost_ms; /* since when nobody leads */
+    uint64_t lost_ms; /* when the last leader was lost */
     struct letter letters[LETTERS];
     unsigned letter_count;
     struct quota_rule rule;

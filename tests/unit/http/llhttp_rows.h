@@ -1,4 +1,4 @@
-/* The permitted differences between our parser and llhttp, each with its RFC reference. */
+/* The permitted differences between our parser and llhttp, each with its justification. */
 #ifndef GW_TESTS_UNIT_HTTP_LLHTTP_ROWS_H
 #define GW_TESTS_UNIT_HTTP_LLHTTP_ROWS_H
 

@@ -61,7 +61,7 @@ static inline bool is_as_expected(const char *kind, const char *spec,
     return is_right;
 }
 
-/* Each row's spec stands between `before` and `after`. */
+/* Each row's spec is placed between `before` and `after`. */
 static inline void assert_rows(const char *kind, const char *before, const char *after,
                                const struct reviewed *rows, size_t count)
 {

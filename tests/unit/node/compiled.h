@@ -14,7 +14,7 @@
     "---\n{apiVersion: gw/v1, kind: " kind ", metadata: {name: " name "}, spec: {" fields \
     "}}\n"
 
-/* One reference; the test fails if it is refused. */
+/* Returns one reference. Fails the test if the YAML is rejected. */
 __attribute__((format(printf, 2, 3))) static inline struct runtime_config *
 compiled(const struct compile_options *options, const char *format, ...)
 {

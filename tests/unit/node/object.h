@@ -5,8 +5,8 @@
 #include "model/catalog/catalog.h"
 #include "tests/unit/model/fixture.h"
 
-/* The one resource of a text, as the API takes it: secrets may stand in it. The test fails
- * if it is refused. */
+/* Adds the text's one resource, decoded as the API does, so it may contain secrets.
+ * Fails the test if it is rejected. */
 static inline void put_object(struct catalog *catalog, const char *text)
 {
     struct diagnostics diagnostics;

@@ -22,7 +22,7 @@ struct issuer {
     char secret_jwks[256]; /* kid "oct" */
 };
 
-/* `around` has the bytes in base64 where a star stands. */
+/* Writes `around`, with its star replaced by the bytes in base64. */
 static void issuer_put(char *out, size_t size, const char *around, const void *bytes,
                        size_t count)
 {
@@ -82,7 +82,7 @@ static void issuer_deinit(struct issuer *issuer)
     EVP_PKEY_free(issuer->ed);
 }
 
-/* r and s side by side, out of DER. */
+/* Converts a DER signature to the concatenation of r and s. */
 static size_t issuer_flat(unsigned char *signature, size_t size)
 {
     const unsigned char *at = signature;
@@ -95,8 +95,8 @@ static size_t issuer_flat(unsigned char *signature, size_t size)
     return sizeof flat;
 }
 
-/* With `key`, or without one by HMAC of `secret`; neither: not signed. The text is the
- * caller's, to free. */
+/* Signs with `key`, or else with an HMAC of `secret`. With neither, the token is
+ * unsigned. The caller frees it. */
 static __attribute__((unused)) char *issuer_token(EVP_PKEY *key, struct slice secret,
                                                   const EVP_MD *digest, bool is_pss,
                                                   const char *header, const char *payload)

@@ -36,7 +36,7 @@ struct cluster_node {
     struct store *store;
     struct replica *replica;
     bool is_up, is_cut; /* cut: its messages are lost, both ways */
-    bool is_stalled;    /* its disk takes its time */
+    bool is_stalled;    /* its disk is stalled */
     struct fsm fsm;
     unsigned replies;
     enum result last_result;
@@ -45,7 +45,8 @@ struct cluster_node {
     unsigned dumps_wanted;
     struct dump_source *dumps[NODES + 1]; /* by peer */
     size_t chunk_bytes, piece_bytes;      /* of dumps; 0: the product's */
-    uint64_t spare_bytes;                 /* of the disk, that a dump leaves; 0: a little */
+    uint64_t spare_bytes;                 /* disk space that a dump must leave; 0: a
+                                           * little */
     unsigned workarounds_off;
     uint64_t map_size; /* 0: plenty */
     uint64_t snapshot_threshold;
@@ -58,9 +59,9 @@ struct cluster {
     unsigned count;
     struct cluster_node nodes[NODES + 1]; /* [id] */
     struct list_link mail;
-    /* A test's own look at each message; false drops it. */
+    /* Lets a test inspect each message. Returning false drops it. */
     bool (*inspect)(struct cluster *cluster, const struct envelope *envelope);
-    /* A test's own look at an answer to what it asked with a tag; may be NULL. */
+    /* Lets a test inspect the reply to a tagged request. May be NULL. */
     void (*answered)(void *tag, const struct replica_reply *reply);
     bool gathers; /* messages of one step go together */
     enum replica_when when;
@@ -282,7 +283,7 @@ static inline void cluster_step_stores(struct cluster *cluster)
     }
 }
 
-/* One millisecond. */
+/* Advances the cluster by one millisecond. */
 static inline void cluster_step(struct cluster *cluster)
 {
     struct list_link due;
@@ -393,7 +394,7 @@ static inline enum result propose_put(struct cluster *cluster, uint64_t id, cons
     return result;
 }
 
-/* Proposes at the leader and waits for the answer. */
+/* Proposes at the leader and waits for the result. */
 static inline enum result cluster_put(struct cluster *cluster, const char *key,
                                       const char *value)
 {
@@ -436,7 +437,7 @@ static inline bool node_has(struct cluster_node *node, const char *key, const ch
     return has;
 }
 
-/* All nodes that are up have applied as much, with the same digest. */
+/* Whether all running nodes have the same applied index and digest. */
 static inline bool cluster_is_even(struct cluster *cluster)
 {
     struct record_state first = {0};

@@ -12,7 +12,7 @@
 
 #include <cmocka.h>
 
-/* Applies one by "ann", as entry `index`; it has to be accepted. */
+/* Applies a transaction by "ann" as entry `index`, and asserts that it is accepted. */
 static inline void transact(struct txn *txn, uint64_t index,
                             const struct transaction_item *items, size_t count,
                             const char *message)

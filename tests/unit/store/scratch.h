@@ -34,7 +34,7 @@ static inline void scratch_open(struct scratch *scratch, uint64_t map_size)
 
 static inline void scratch_init(struct scratch *scratch)
 {
-    /* In memory where there is such a place: these tests flush a great deal. */
+    /* Use a memory file system if there is one, because these tests flush often. */
     *scratch = (struct scratch){.dir = "/dev/shm/gw-unit-store-XXXXXX"};
     if (mkdtemp(scratch->dir) == NULL) {
         *scratch = (struct scratch){.dir = "/tmp/gw-unit-store-XXXXXX"};
@@ -42,7 +42,7 @@ static inline void scratch_init(struct scratch *scratch)
     }
 }
 
-/* As a new cluster has it: what is newer than format 1 may be written. */
+/* Sets the format of a new cluster, so that records newer than format 1 may be written. */
 static inline void scratch_format(struct scratch *scratch)
 {
     struct txn *txn;

@@ -414,7 +414,7 @@ static void who_sends_a_larger_body_is_asked_for_before_it_is_read(void **state)
     say("GET /known HTTP/1.1\r\nHost: h\r\n\r\n"
         "POST /known HTTP/1.1\r\nHost: h\r\nContent-Length: 5\r\n\r\nhello");
     cast_until(&loop, seen_count == 3);
-    assert_int_equal(asked_count, 3); /* these are small, whoever sends them */
+    assert_int_equal(asked_count, 3); /* small bodies need no such check */
 }
 
 static void expect_continue_is_answered_before_the_body(void **state)

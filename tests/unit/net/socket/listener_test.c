@@ -89,7 +89,7 @@ static void unix_case(const char *path)
     close(client);
     assert_int_equal(listener_open_unix(path, 0660, &other, &err), GW_LOCKED);
     close(fd);
-    /* Nobody answers there now: the file is stale. */
+    /* Nothing listens there now, so the file is stale. */
     assert_int_equal(listener_open_unix(path, 0660, &fd, &err), GW_OK);
     close(fd);
     unlink(path);

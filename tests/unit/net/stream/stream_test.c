@@ -297,7 +297,7 @@ static struct tls_context *admin_client(X509 *certificate, EVP_PKEY *key)
     return tls;
 }
 
-/* What he may do there is asked of each request. */
+/* Authorization is checked for each request, not in the handshake. */
 static void whoever_the_ca_knows_is_heard_on_the_admin_port(void **state)
 {
     struct tls_expect expect = {.kind = IDENTITY_NODE, .hostname = "localhost"};
@@ -652,7 +652,7 @@ static void a_name_is_looked_up_and_every_address_tried(void **state)
     char target[64];
 
     (void)state;
-    /* "localhost" gives ::1 first on many machines; nobody listens there. */
+    /* "localhost" gives ::1 first on many machines; nothing listens there. */
     address_parse(slice_from_string(where), &address, &err);
     snprintf(target, sizeof target, "localhost:%u", address_port(&address));
     assert_int_equal(stream_connect(&loop, slice_from_string(target), &options, &events,

@@ -771,7 +771,7 @@ static void who_recovers_takes_its_share_of_what_it_would_get(void **state)
         draw_many(&scene);
         assert_share(&scene, 3, 5); /* a fifth of a quarter */
         assert_share(&scene, 0, 32);
-        /* Better one that recovers than nobody. */
+        /* A recovering endpoint is better than none. */
         for (int k = 0; k < 3; k++)
             health_slot_set(scene.slots[k], HEALTH_STATE_DOWN);
         assert_int_equal(balance_pick(&scene.call), 3);
@@ -863,7 +863,8 @@ static void what_is_left_nearby_is_not_buried(void **state)
     draw_many(&scene);
     assert_share(&scene, 1, 70);
     assert_share(&scene, 2, 15);
-    health_slot_set(scene.slots[2], HEALTH_STATE_DOWN); /* nobody elsewhere: all stay */
+    health_slot_set(scene.slots[2], HEALTH_STATE_DOWN); /* no endpoint elsewhere: all
+                                                         * stay */
     health_slot_set(scene.slots[3], HEALTH_STATE_DOWN);
     scene.call.now_us += 100000;
     draw_many(&scene);
@@ -930,7 +931,7 @@ static void a_bulkhead_has_places_and_a_queue(void **state)
     assert_false(bulkhead_advance(&bulkhead, &limits));
     assert_int_equal(bulkhead_enter(&bulkhead, &limits), BULKHEAD_QUEUED);
     bulkhead_give_up(&bulkhead);
-    /* The limit is lowered: nobody comes until two have left. */
+    /* The limit is lowered: no request enters until two have left. */
     limits.in_flight = 1;
     assert_int_equal(bulkhead_enter(&bulkhead, &limits), BULKHEAD_QUEUED);
     bulkhead_leave(&bulkhead);
@@ -1001,7 +1002,7 @@ static void lines_of_several_workers_take_turns(void **state)
     assert_false(bulkhead_advance(&one, &limits));
     bulkhead_leave(&other);
     assert_true(took_news(&other));
-    /* Who comes anew does not overtake another worker's line. */
+    /* A new request does not overtake another worker's queue. */
     assert_int_equal(bulkhead_enter(&other, &limits), BULKHEAD_QUEUED);
     bulkhead_called(&one);
     assert_true(bulkhead_advance(&one, &limits));

@@ -10,7 +10,7 @@
 
 #define NODES 5
 
-/* Of the second endpoint: nobody calls or checks it, but the first may be taken out. */
+/* The second endpoint gets no requests or checks, but it allows the first to be ejected. */
 #define SERVICE(name, fields)                                                         \
     OBJECT("Service", name,                                                           \
            "endpoints: [{name: a, address: '127.0.0.1:%u'}, {name: b, address: '127." \

@@ -103,7 +103,7 @@ static void the_late_outcome_of_a_trial_before_changes_nothing(void **state)
     offer(7, 0);
     assert_true(ask(1, 100, &trial));
     offer(8, 0);
-    offer(9, 0); /* nobody took 8 */
+    offer(9, 0); /* no request took 8 */
     assert_true(ask(2, 100, &trial));
     assert_int_equal(trial, 9);
     assert_false(health_slot_has_trials(service));

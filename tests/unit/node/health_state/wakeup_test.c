@@ -25,7 +25,7 @@ static void the_first_failure_rings_once(void **state)
     (void)state;
 
     health_state_record(shard, slot, HEALTH_STATE_BAD, 1, 1000);
-    assert_int_equal(rings(health_state), 0); /* nobody listens yet */
+    assert_int_equal(rings(health_state), 0); /* no listener yet */
     health_state_wakeup_arm(health_state);
     health_state_record(shard, slot, HEALTH_STATE_GOOD, 1, 1000);
     assert_int_equal(rings(health_state), 0);

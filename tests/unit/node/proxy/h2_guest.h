@@ -156,8 +156,7 @@ static void guest_close(struct guest *guest)
     close(guest->fd);
 }
 
-/* Sends what there is, as far as the socket takes it, and reads what comes within
- * `wait_ms`. */
+/* Sends as much as the socket accepts, and reads what arrives within `wait_ms`. */
 static void guest_turn(struct guest *guest, int wait_ms)
 {
     static __thread char buffer[65536];

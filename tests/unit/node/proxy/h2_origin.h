@@ -11,9 +11,9 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
-#define H2_ORIGIN_VISITS 8192 /* connections in its life */
+#define H2_ORIGIN_VISITS 8192 /* total connections */
 
-/* What an origin does with every request, whatever its path. */
+/* A fault that applies to every request, whatever its path. */
 enum h2_origin_fault {
     H2_ORIGIN_HEALTHY,
     H2_ORIGIN_UNAVAILABLE, /* /trailers ends with the gRPC status 14 */
@@ -24,10 +24,10 @@ enum h2_origin_fault {
 struct h2_origin {
     int listen_fd;
     uint16_t port;
-    uint32_t streams; /* MAX_CONCURRENT_STREAMS; 0: not said */
+    uint32_t streams; /* MAX_CONCURRENT_STREAMS; 0: not sent */
     pthread_t thread;
     _Atomic unsigned connections, requests, open_streams, most_streams, refused, resets;
-    _Atomic bool is_released; /* /wait answers from then on */
+    _Atomic bool is_released; /* /wait responds once this is set */
     _Atomic bool is_ending;
     _Atomic bool is_corked; /* sends the frames of a response in one segment */
     _Atomic enum h2_origin_fault fault;
@@ -162,7 +162,7 @@ static void h2_origin_decide(struct h2_origin_visit *visit, struct h2_origin_str
         strcpy(stream->path, "/trailers-only/14");
         h2_origin_answer(visit, stream);
     } else if (strncmp(stream->path, "/nonsense", 9) == 0) {
-        /* Data of no stream; then it only listens, whatever it is told. */
+        /* Sends DATA on stream 0, then ignores everything that it receives. */
         visit->is_deaf = send(visit->fd, "\0\0\0\0\0\0\0\0\0", 9, MSG_NOSIGNAL) == 9;
     } else if (strncmp(stream->path, "/cut", 4) == 0 && origin->refused++ == 0) {
         visit->is_cut = true;
@@ -228,7 +228,7 @@ static int h2_origin_on_data(nghttp2_session *session, uint8_t flags, int32_t id
     visit->origin->taken += size;
     if (stream == NULL)
         return 0;
-    if (strncmp(stream->path, "/sips", 5) == 0) /* room for as much as came, each time */
+    if (strncmp(stream->path, "/sips", 5) == 0) /* returns window for each read */
         nghttp2_submit_window_update(session, NGHTTP2_FLAG_NONE, id, (int32_t)size);
     else if (strncmp(stream->path, "/stall", 6) != 0) /* its window stays used up */
         nghttp2_session_consume_stream(session, id, size);

@@ -46,9 +46,10 @@ static void answer_with(struct origin *origin, int fd, bool is_head, const char 
         write_all(fd, data, size);
 }
 
-static _Atomic unsigned origin_turns; /* of all origins: every second is not busy */
+static _Atomic unsigned origin_turns; /* shared by all origins: every second one is not
+                                       * busy */
 
-/* One answer. False: the connection ends. */
+/* Sends one response. Returns false to close the connection. */
 static bool origin_answer(struct origin *origin, int fd, const char *head, const char *path,
                           const char *body, size_t body_size, unsigned nth)
 {
@@ -171,7 +172,7 @@ static bool origin_answer(struct origin *origin, int fd, const char *head, const
                    number == 204 ? "" : "Content-Length: 4\r\n");
         if (number != 204 && number != 304)
             write_text(fd, "body");
-    } else if (strcmp(path, "/no-room") == 0) { /* as a gateway says so */
+    } else if (strcmp(path, "/no-room") == 0) { /* as a gateway would report it */
         write_text(fd, "HTTP/1.1 503 Busy\r\nGw-Relay: region_path\r\n"
                        "Gw-Reason: region_path\r\nContent-Length: 0\r\n\r\n");
     } else if (strcmp(path, "/badge") == 0) {
@@ -185,7 +186,7 @@ static bool origin_answer(struct origin *origin, int fd, const char *head, const
         write_text(fd, "HTTP/1.1 503 Busy\r\nContent-Length: 0\r\n"
                        "Retry-After: Fri, 31 Dec 1999 23:59:59 GMT\r\n\r\n");
     } else if (strcmp(path, "/again") == 0) {
-        /* Who has more than 4.5 s left shall come back in one. */
+        /* A request with more than 4.5 s left is told to retry in one second. */
         const char *left = strcasestr(head, "\r\ngw-timeout-ms: ");
         if (left != NULL && strtoul(left + 17, NULL, 10) > 4500)
             write_text(fd, "HTTP/1.1 503 Busy\r\nRetry-After: 1\r\n"
@@ -237,7 +238,7 @@ static bool origin_answer(struct origin *origin, int fd, const char *head, const
     return true;
 }
 
-/* Reads on; false at the end. */
+/* Reads more. Returns false at the end of the stream. */
 static bool origin_fill(int fd, char *buffer, size_t *size, size_t capacity)
 {
     ssize_t got = read(fd, buffer + *size, capacity - *size);
@@ -309,7 +310,7 @@ static void origin_serve(struct origin *origin, int fd, char *buffer)
                 if (chunk == 0)
                     break;
             }
-            /* Trailers are passed over, or are the body's last bytes, behind a '+' each. */
+            /* Trailers are skipped, or appended to the body, each after a '+'. */
             at -= 2;
             while (goes_on) {
                 char *line;
@@ -345,7 +346,7 @@ static void origin_serve(struct origin *origin, int fd, char *buffer)
     }
 }
 
-/* Large buffers are dear to make under sanitizers: kept for the next visit. */
+/* Large buffers are expensive under sanitizers, so later connections reuse them. */
 static struct {
     pthread_mutex_t lock;
     char *free[64];
@@ -424,7 +425,7 @@ static void UNUSED origin_stop(struct origin *origin)
     eventually(origin->open == 0);
 }
 
-/* A port where nobody listens. */
+/* A port where nothing listens. */
 static uint16_t UNUSED dead_port(void)
 {
     struct error err;

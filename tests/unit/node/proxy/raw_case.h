@@ -17,7 +17,7 @@
 
 struct raw_case {
     char section[32], title[128];
-    char name[180]; /* both, for people */
+    char name[180]; /* both, for messages */
     int statuses[8];
     unsigned status_count;
     bool is_closed, is_half;
@@ -181,7 +181,7 @@ static void raw_case_free(struct raw_case *one)
     free(one->want);
 }
 
-/* A file that stands beside this one. */
+/* Opens a file in this header's directory. */
 static FILE *raw_open(const char *name)
 {
     char path[1024];

@@ -26,7 +26,7 @@ struct spy {
     struct spy_client clients[SPY_CLIENTS_MAX];
     char *seen; /* of whole requests, in the form of the corpus */
     size_t seen_size, taken_size;
-    bool has_unfinished; /* bytes that were no whole request when a connection ended */
+    bool has_unfinished; /* a connection ended with an incomplete request */
     _Atomic bool is_over;
 };
 
@@ -57,8 +57,8 @@ static bool spy_is_usual(const char *line, size_t size)
     return size == 15 && memcmp(line, "host: a.example", 15) == 0;
 }
 
-/* Takes one whole request off the front, as a plain reader of HTTP/1.1 would;
- * 0: it is not all there. */
+/* Parses one request from the front, as a simple HTTP/1.1 reader would. Returns 0 if it
+ * is incomplete. */
 static size_t spy_request(const char *data, size_t size)
 {
     static char body[SPY_TEXT_MAX];
@@ -216,8 +216,8 @@ static void spy_stop(void)
     free(spy.seen);
 }
 
-/* What was seen since the last time, less the request that all ends with; the caller
- * frees. NULL: that one was not the last. */
+/* Returns what was received since the last call, without the request that ends each
+ * case. The caller frees it. Returns NULL if that request was not the last. */
 static char *spy_take(bool *ret_is_unfinished)
 {
     static const char last[] = "GET /last HTTP/1.1\n";

@@ -20,7 +20,7 @@
 #include <cmocka.h>
 
 #define UNUSED __attribute__((unused))
-#define WAIT_S 10 /* the longest anything is waited for */
+#define WAIT_S 10 /* the timeout of every wait */
 
 #if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
 #define IS_SANITIZED 1
@@ -73,7 +73,8 @@ static uint16_t port_of(int fd)
     return ntohs(address.sin_port);
 }
 
-/* Polls a condition until it has held once: it may be a call, or hold only for a while. */
+/* Polls until the condition has held once. It may have side effects, or hold only
+ * briefly. */
 #define eventually(condition)                                              \
     do {                                                                   \
         uint64_t until_ms_ = time_monotonic_ms() + 1000u * WAIT_S;         \

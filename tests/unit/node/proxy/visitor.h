@@ -16,7 +16,7 @@ struct answer {
     char head[16384];
     char *body; /* owned; NUL-terminated */
     size_t body_size;
-    bool is_torn; /* ended before its body did */
+    bool is_torn; /* the connection ended within the body */
     char trailers[1024];
 };
 
@@ -70,7 +70,7 @@ static void UNUSED visitor_drop(struct visitor *visitor, size_t size)
     visitor->size -= size;
 }
 
-/* The value of a header, in a place of this thread; NULL if there is none. */
+/* Returns a header's value in a thread-local buffer, or NULL if it is absent. */
 static UNUSED const char *header_of(const struct answer *answer, const char *name)
 {
     static _Thread_local char value[4096];
@@ -86,7 +86,7 @@ static UNUSED const char *header_of(const struct answer *answer, const char *nam
     return value;
 }
 
-/* `value` NULL: there is none. */
+/* A NULL `value` asserts that the header is absent. */
 static UNUSED void assert_header(const struct answer *answer, const char *name,
                                  const char *value)
 {
@@ -155,7 +155,7 @@ static void read_chunks(struct visitor *visitor, struct answer *answer)
     }
 }
 
-/* Reads one answer. `is_head`: it has no body. */
+/* Reads one response. `is_head`: it has no body. */
 static void visitor_read(struct visitor *visitor, bool is_head, struct answer *answer)
 {
     char *end;
@@ -193,7 +193,7 @@ static void visitor_read(struct visitor *visitor, bool is_head, struct answer *a
     }
 }
 
-/* Whether the other side has ended the connection; that it is silent is not enough. */
+/* Whether the peer has closed the connection. Silence does not count. */
 static bool UNUSED visitor_is_closed(struct visitor *visitor)
 {
     errno = 0;

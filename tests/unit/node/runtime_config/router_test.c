@@ -14,7 +14,7 @@
 
 #define ALL_METHODS (~0u)
 
-/* Sets of at most this many routes for the stories. */
+/* Sets of at most this many routes for the fixed scenarios. */
 struct scene {
     struct arena arena;
     struct router_route routes[64];

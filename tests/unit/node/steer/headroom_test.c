@@ -1,4 +1,4 @@
-/* A node's spare capacity, computed once a second. */
+/* The headroom weight of a node, computed once a second. */
 #include "node/steer/headroom.h"
 
 #include "tests/unit/node/steer/fixture.h"
@@ -77,7 +77,7 @@ static void more_in_flight_than_others_means_less(void **state)
     assert_int_equal(after(60, 10), 100);
     sample.in_flight = 332;
     assert_int_equal(after(60, 10), 50);
-    limits.others = 0; /* alone: nobody could take it */
+    limits.others = 0; /* alone: no node could take the load */
     assert_int_equal(after(1, 10), 100);
 }
 
@@ -114,9 +114,9 @@ static void who_joins_takes_load_by_and_by(void **state)
     assert_int_equal(headroom_weight(&headroom, &limits, now_ms), 100);
 }
 
-/* Clients ask again every 20 s, and stay where they were sent until then. One of four
- * nodes has a quarter of the speed, so that requests stay four times as long; nobody said
- * so. Weights must come to rest, not send everybody to and fro. */
+/* Clients resolve every 20 s, and keep their node until then. One of four nodes runs at
+ * a quarter of the speed without reporting it, so its requests take four times as long.
+ * The weights must converge instead of oscillating. */
 static void weights_come_to_rest_among_uneven_nodes(void **state)
 {
     struct headroom nodes[4] = {{0}};

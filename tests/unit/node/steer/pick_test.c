@@ -166,7 +166,7 @@ static void a_region_comes_back_by_steps(void **state)
         with_eu += strcmp(region_of(0), "eu") == 0;
     }
     assert_in_range(with_eu, 900, 1100);
-    open_region("us", 0); /* whatever its step, it is better than nobody */
+    open_region("us", 0); /* at any step, it is better than none */
     for (int i = 0; i < 100; i++)
         assert_int_equal(pick_from(*state, NULL, 4), 2);
 }

@@ -322,7 +322,7 @@ static void over_its_rate_a_network_is_sent_to_tcp(void **state)
     assert_int_equal(reading.size, sent_size);
 }
 
-/* Whoever sends questions in another's name gains little by it. */
+/* Queries with a spoofed source give little amplification. */
 static void no_datagram_says_much_more_than_it_was_asked(void **state)
 {
     static const char *const types[] = {"A",   "AAAA", "SOA", "NS",

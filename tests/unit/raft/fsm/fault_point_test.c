@@ -38,7 +38,8 @@ static void a_fault_lasts_as_long_as_it_says_from_when_it_is_known(void **state)
     assert_false(look(&faults, &cut, 4000, false)); /* the same, seen again */
     assert_int_equal(faults_armed(&faults, FAULT_LINK), 1);
     assert_int_equal(cuts_at(&faults, 7, 5299), FAULT_IN | FAULT_OUT);
-    assert_int_equal(cuts_at(&faults, 7, 5300), 0); /* by the clock of whoever drops */
+    assert_int_equal(cuts_at(&faults, 7, 5300), 0); /* by the clock of the node that
+                                                     * drops */
     assert_false(faults_lapse(&faults, 5299));
     assert_true(faults_lapse(&faults, 5300));
     assert_false(look(&faults, &cut, 5400, false)); /* its record stands yet */

@@ -1,4 +1,4 @@
-/* Key inventories and the keys to be dropped round-trip, and malformed input does not
+/* Key inventories and lists of retired serials survive packing. Malformed input does not
  * decode. */
 #include "raft/fsm/key_inventory.h"
 

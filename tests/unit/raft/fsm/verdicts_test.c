@@ -149,7 +149,8 @@ static void only_nodes_that_serve_the_region_may_vote(void **state)
     (void)state;
     start(&m);
     assert_int_equal(trip(&m, 1000, KEY, 1, 4), GW_CONFLICT);
-    assert_int_equal(trip(&m, 1000, KEY, 1, 3), GW_CONFLICT); /* a witness sees nobody */
+    assert_int_equal(trip(&m, 1000, KEY, 1, 3), GW_CONFLICT); /* a witness observes no
+                                                               * upstreams */
     assert_int_equal(trip(&m, 1000, KEY, 1, 9), GW_CONFLICT);
     assert_false(get(&m, "shop@eu", &breaker));
     trip(&m, 1000, KEY, 1, 2);

@@ -129,7 +129,7 @@ static void what_may_be_done_ends_as_unknown_and_the_rest_as_closed(void **state
     expect_once(&sent, GW_UNKNOWN_OUTCOME);
     expect_once(&unsent, GW_CLOSED);
 
-    /* What the replica still says of them reaches nobody. */
+    /* The replica's later results for them are discarded. */
     node_close(&t.c, t.leader->id);
     uv_run(&t.uv, UV_RUN_NOWAIT);
     assert_int_equal(t.came_back, 4);

@@ -138,7 +138,7 @@ static void proposals_are_bounded_by_bytes(void **state)
     cluster_init(&c, 3);
     cluster_open(&c);
     leader = cluster_leader(&c);
-    /* Nobody answers meanwhile: no turn of the clock. */
+    /* The clock does not advance, so no follower responds. */
     while (propose_put(&c, leader, "route/a", value) == GW_OK && taken < 100)
         taken++;
     assert_int_equal(taken, 10); /* of 64 MiB */

@@ -98,7 +98,7 @@ static uint64_t begin(struct cluster *c)
         snprintf(key, sizeof key, "route/r%u", i);
         assert_int_equal(cluster_put(c, key, "a value that is somewhat longer"), GW_OK);
     }
-    /* Until it is given up that nobody takes the dump of when it was less late. */
+    /* Runs until the leader abandons the earlier dump, which no follower has accepted. */
     cluster_run(c, 4000);
     seen.before = *replica_counters(c->nodes[leader].replica);
     c->nodes[leader].dumps_wanted = 0;
@@ -162,7 +162,7 @@ static void a_lost_piece_comes_again(void **state)
     cluster_deinit(&c);
 }
 
-/* Guard F: libraft is impatient, and each time it asks for a dump anew. */
+/* Guard F: libraft times out early, and asks for a new dump each time. */
 static void without_the_guard_a_lost_piece_costs_more_than_a_dump(void **state)
 {
     struct cluster c;

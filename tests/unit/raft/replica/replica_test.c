@@ -203,7 +203,7 @@ static void an_answer_at_apply_does_not_wait_to_be_visible_but_a_read_does(void 
     (void)state;
     cluster_init(&c, 3);
     c.when = REPLICA_WHEN_APPLIED;
-    c.linger_us = 1000000; /* nothing is visible before somebody asks */
+    c.linger_us = 1000000; /* nothing is visible until a read asks */
     cluster_open(&c);
     assert_int_equal(cluster_put(&c, "route/a", "1"), GW_OK);
     leader = cluster_leader(&c);
@@ -219,7 +219,7 @@ static void an_answer_at_apply_does_not_wait_to_be_visible_but_a_read_does(void 
     assert_true(c.nodes[leader].last_index >= index);
     assert_true(node_has(&c.nodes[leader], "route/a", "1"));
 
-    c.when = REPLICA_WHEN_VISIBLE; /* whoever goes on to read the store says so */
+    c.when = REPLICA_WHEN_VISIBLE; /* callers that read the store next ask for this */
     assert_int_equal(cluster_put(&c, "route/a", "2"), GW_OK);
     assert_true(node_has(&c.nodes[leader], "route/a", "2"));
     cluster_deinit(&c);

@@ -254,7 +254,7 @@ static bool count_votes(struct cluster *c, const struct envelope *envelope)
         !message.raft.request_vote_result.pre_vote)
         votes_granted++;
     wire_free(&message);
-    return false; /* nobody else hears anything */
+    return false; /* no other node receives anything */
 }
 
 static void a_vote_is_not_given_twice_not_even_after_a_restart(void **state)

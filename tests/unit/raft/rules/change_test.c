@@ -209,7 +209,7 @@ static void a_leader_whose_disk_stalls_is_seen_waiting_and_can_hand_over(void **
     node->is_stalled = true;
     assert_int_equal(propose_put(&c, old, "route/a", "2"), GW_OK);
     cluster_run(&c, 3000);
-    /* The others hear it, so nobody else would ever end this. */
+    /* The others still receive its heartbeats, so none of them would start an election. */
     assert_int_equal(view_of(node).state, REPLICA_LEADER);
     assert_true(view_of(node).disk_wait_ms >= 3000);
     assert_int_equal(replica_transfer(node->replica, 0), GW_OK);

@@ -503,7 +503,7 @@ static void who_is_named_votes_before_who_is_automatic(void **state)
     assert_int_equal(let_pass(&shape, 60000), 0);
 }
 
-/* The leader takes nobody's vote but others', and all the others are asked for. */
+/* The leader demotes only other nodes, and all of those are named as voters. */
 static void the_leader_steps_aside_for_who_is_named(void **state)
 {
     struct shape shape = shape_of(4, 3, NULL);

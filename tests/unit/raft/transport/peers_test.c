@@ -196,7 +196,7 @@ static bool is_linked(void)
            (peer->links[PEER_CONSENSUS] != NULL || peer->links[PEER_BULK] != NULL);
 }
 
-/* ---- stories ---- */
+/* ---- scenarios ---- */
 
 static void a_second_hello_ends_the_link(void **state)
 {

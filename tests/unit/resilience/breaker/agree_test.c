@@ -40,7 +40,7 @@ struct town {
     struct observer_time time;
     uint64_t index, entries, opened, probes_at_once;
     bool is_up;
-    uint64_t poison; /* a client whose every request fails; 0: nobody's */
+    uint64_t poison; /* a client whose every request fails; 0: none */
     struct rng rng;
 };
 
@@ -309,7 +309,7 @@ static int town_close(void **state)
     return 0;
 }
 
-/* ---- stories ---- */
+/* ---- scenarios ---- */
 
 static void an_upstream_dies_and_comes_back(void **state)
 {
@@ -324,7 +324,7 @@ static void an_upstream_dies_and_comes_back(void **state)
         sent[i] = town->nodes[i].sent;
     run(town, 3000);
     for (size_t i = 0; i < NODES; i++)
-        assert_int_equal(town->nodes[i].sent, sent[i]); /* nobody calls it any more */
+        assert_int_equal(town->nodes[i].sent, sent[i]); /* it gets no more requests */
     run(town, 30000);
     assert_int_not_equal(town->records[0].state, BREAKER_CLOSED);
     assert_true(town->records[0].level > 0);

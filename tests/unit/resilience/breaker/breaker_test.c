@@ -74,7 +74,7 @@ static enum breaker_outcome claim(struct life *life, uint64_t later_ms, uint64_t
                    .type = ACT_CLAIM, .node = node, .number = 77, .timeout_ms = TIMEOUT});
 }
 
-/* By whoever holds the lease. */
+/* Reports a probe result from the lease holder. */
 static enum breaker_outcome probed(struct life *life, bool is_good)
 {
     return act(life, 100,
@@ -323,7 +323,7 @@ static void doublings_are_forgotten_by_minutes_with_successes(void **state)
     (void)state;
     struct life life = twice_failed();
 
-    trip(&life, 3600000, 2, 0); /* an hour in which nobody called */
+    trip(&life, 3600000, 2, 0); /* an hour without requests */
     assert_int_equal(life.breaker.level, 2);
     life = twice_failed();
     trip(&life, 61000, 2, 1);

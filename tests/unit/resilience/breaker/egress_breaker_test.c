@@ -358,7 +358,7 @@ static void who_is_well_again_does_not_wait_for_one_that_is_dead(void **state)
     /* The dead one does not speak for the way any more. */
     assert_true(observer_is_on_way(observer, SLICE("s1")));
     assert_false(observer_is_on_way(observer, SLICE("s0")));
-    /* Also when its own view of it has lapsed: nobody asked for a while. */
+    /* Also when its local view has expired after a period without requests. */
     cast.calls[0] = 0;
     for (uint64_t now_ms = 30000; now_ms < 40000; now_ms += 50)
         live_on(&cast, observer, 6, now_ms);
@@ -426,7 +426,8 @@ static void the_way_is_well_again_though_one_is_dead(void **state)
     observer_free(observer);
 }
 
-/* As after a restart, or once what failed is forgotten: nobody would ever ask. */
+/* As after a restart, or once the failures are forgotten: no node would ever ask for a
+ * probe. */
 static void where_nothing_is_cut_off_any_service_tells(void **state)
 {
     struct cast cast;
@@ -538,7 +539,7 @@ static void a_service_and_the_way_are_not_probed_at_once(void **state)
     assert_false(observer_is_on_way(observer, SLICE("s1")));
     /* The other way round: the leader has the way looked at. */
     time = at(now_ms += 30000);
-    observer_turn(observer, &time); /* what nobody answered is over */
+    observer_turn(observer, &time); /* unanswered probes expire */
     cast.asked_ms = 0;
     observer_asked(observer, SLICE("_path@eu"), &time);
     assert_int_not_equal(cast.probes[SERVICES].number, 0);

@@ -59,7 +59,7 @@ static void a_message_arrives_as_it_was_sent(void **state)
     assert_int_equal(out.data[0], MESSAGE_FIRST_BYTE);
     assert_true(message_unpack(buffer_slice(&out), 4, got, &count));
     assert_int_equal(count, 5);
-    assert_int_equal(got[0].vote.node, 4); /* whoever sent it, whatever it said */
+    assert_int_equal(got[0].vote.node, 4); /* the real sender, not the claimed one */
     assert_int_equal(got[0].vote.requests, 7);
     assert_int_equal(got[1].number, 3);
     assert_int_equal(got[2].epoch, 12);

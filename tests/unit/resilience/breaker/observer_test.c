@@ -232,7 +232,7 @@ static void a_probe_is_claimed_when_it_is_due_and_goes_when_granted(void **state
     const struct message_item *claim = claims(c);
     assert_non_null(claim);
     assert_in_range(c->time.log_ms, due_ms, due_ms + 50);
-    assert_int_equal(claim->timeout_ms, 500); /* nobody asked: a check */
+    assert_int_equal(claim->timeout_ms, 500); /* no request came: a check */
     assert_int_equal(shop->probe.number, 0);
     grant(c, &breaker, claim->number, 50);
     assert_int_not_equal(shop->probe.number, 0);
@@ -268,7 +268,7 @@ static void a_waiting_request_is_the_better_probe(void **state)
     assert_int_equal(claim->timeout_ms, 15000);
     grant(c, &breaker, claim->number, 50);
     assert_int_equal(shop->probe.call_ms, c->time.now_ms + 500);
-    assert_true(shop->probe.check_ms > shop->probe.call_ms); /* if nobody takes it */
+    assert_true(shop->probe.check_ms > shop->probe.call_ms); /* if no request takes it */
 }
 
 static void a_grant_that_comes_late_is_declined(void **state)
@@ -279,7 +279,7 @@ static void a_grant_that_comes_late_is_declined(void **state)
     record(c, "shop@eu", &breaker);
     uint64_t number = claims(c)->number;
     c->time.boot_ms +=
-        BREAKER_SLACK_MS + 1; /* the machine slept: nobody's clock but this */
+        BREAKER_SLACK_MS + 1; /* the machine slept: only this clock jumps */
     grant(c, &breaker, number, 50);
     assert_int_equal(tag_of(c, "shop")->probe.number, 0);
     assert_int_equal(observer_counters(c->observer).declined, 1);

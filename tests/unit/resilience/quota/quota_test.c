@@ -32,7 +32,7 @@ static int found(void **state)
     return 0;
 }
 
-/* One of the others may be cut off, and go on with his half. */
+/* One of the others may be partitioned, and keep using its half. */
 static void who_joins_before_the_first_record_takes_from_nobody(void **state)
 {
     struct quota_node all[] = {nodes[0], nodes[1], nodes[2]};
@@ -85,7 +85,7 @@ static void a_range_moves_once_its_owner_has_surely_noticed(void **state)
     assert_true(
         quota_lead_next(&lead, &record, nodes, 2, QUOTA_LEASES, 1010 + 5250, &next));
     assert_int_equal(next.ranges[0].owner, other);
-    /* Until that is applied, nobody hears that the range is his. */
+    /* Until that is applied, no node is told that it owns the range. */
     quota_lead_heard(&lead, owner, 1, 6300);
     assert_false(quota_lead_answer(&lead, &record, owner, 6300) & 1);
 }

@@ -55,7 +55,7 @@ static void one_node_of_three_is_not_enough(void **state)
     assert_int_equal(take(2000), 0);
     hear("192.0.2.1", 9, 2000); /* which is none of them */
     assert_int_equal(take(2000), 0);
-    hear("192.0.2.2", 2, 2000); /* somebody else */
+    hear("192.0.2.2", 2, 2000); /* another client */
     assert_int_equal(take(2000), 0);
     hear("192.0.2.1", 2, 3000);
     assert_int_equal(take(3000), 1);

@@ -61,7 +61,7 @@ static void one_hop_is_enough(void **state)
     world.sites[0].hears = world.sites[1].hears = 1 | 2 | 16;
     world.sites[2].is_heard = world.sites[3].is_heard = false;
     assert_true(look(&world, 0, SLICE("us")).is_well);
-    /* What someone hears who is not heard himself is not known here. */
+    /* Reports from an unreachable node are not known here. */
     world.sites[4].is_heard = false;
     assert_false(look(&world, 1000, SLICE("us")).is_well);
     assert_true(look(&world, 0, SLICE("ap")).is_well); /* by the other node of eu */

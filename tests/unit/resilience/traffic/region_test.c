@@ -225,7 +225,7 @@ static void the_last_well_region_takes_over_whatever_it_was(void **state)
     assert_int_equal(phase(&world, 2), REGION_ACTIVE);
     assert_int_equal(regions_find(&world.regions, SLICE("us"))->cause, REGION_RESCUED);
     pass(&world, 15 * SECOND);
-    assert_true(decide(&world)); /* now there is somebody to leave it to */
+    assert_true(decide(&world)); /* now another region can take the traffic */
     assert_int_equal(phase(&world, 0), REGION_EVACUATED);
     assert_int_equal(phase(&world, 1), REGION_EVACUATED);
 }

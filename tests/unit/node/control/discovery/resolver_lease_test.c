@@ -54,7 +54,7 @@ static void who_gets_no_answers_gives_it_on_to_who_may(void **state)
     assert_true(resolver_leases_look(&leases, nodes, 2));
     uint64_t second = resolver_leases_of(&leases, EU);
     assert_int_equal(second, 3 - first);
-    nodes[second - 1].ails = true; /* nobody does: then it is not the nodes */
+    nodes[second - 1].ails = true; /* all fail: the nodes are not the cause */
     assert_false(resolver_leases_look(&leases, nodes, 2));
 }
 

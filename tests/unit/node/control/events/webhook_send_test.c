@@ -163,7 +163,7 @@ static void the_wait_doubles_from_a_second_to_five_minutes(void **state)
         assert_int_equal(next_post_ms(), 1000 * (i < 9 ? waits_s[i] : 300));
     }
     outside_answers(200);
-    assert_int_equal(next_post_ms(), TICK_MS); /* the next one begins anew */
+    assert_int_equal(next_post_ms(), TICK_MS); /* the next one starts over */
     outside_answers(503);
     assert_int_equal(next_post_ms(), 1000);
 }

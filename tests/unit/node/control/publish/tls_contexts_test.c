@@ -124,7 +124,7 @@ static void with_hosts_it_is_shown_for_those_alone(void **state)
     put_certificate(0, "a.example", "b.example", "");
     put_certificate(1, "c.example", "d.example", "hosts: [c.example]");
     assert_int_equal(shown_for("c.example"), 1);
-    assert_int_equal(shown_for("d.example"), 0); /* as for a name that nobody has */
+    assert_int_equal(shown_for("d.example"), 0); /* as for an unknown name */
 }
 
 static void note_expiry(void *owner, struct slice name, uint64_t until_ms)

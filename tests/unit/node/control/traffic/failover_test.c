@@ -49,7 +49,7 @@ static uint32_t seconds_until(enum region_phase phase)
     return seconds;
 }
 
-/* Nobody hears us any more: after how many seconds is it evacuated? */
+/* Region "us" becomes unreachable. Returns the seconds until it is evacuated. */
 static uint32_t goes_after(void)
 {
     act.sights[US].is_well = false;

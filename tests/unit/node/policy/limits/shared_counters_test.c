@@ -14,7 +14,7 @@
 
 #define MILLION 1000000u
 #define MIB     (1u << 20)
-#define NOW_MS  UINT64_C(86400000) /* all come at once: nobody is forgotten for his age */
+#define NOW_MS  UINT64_C(86400000) /* all arrive at once: no entry expires */
 #define NOW_NS  (NOW_MS * 1000000)
 #define GREEDY  UINT64_C(0x1234567890abcdef)
 #define BATCH   4096u
@@ -72,7 +72,8 @@ static bool admits(struct quota_table *table, uint64_t key, uint64_t cost)
            quota_table_take(table, &rule, key, cost, NOW_NS);
 }
 
-/* Each spends so much of his floor that he is asked for, and calls the other node too. */
+/* Each client uses enough of its floor to cause a request to the owner, and also uses
+ * the other node. */
 static void a_million_clients_of_a_shared_limit_fit_in_128_mib(void **state)
 {
     static struct quota_ask asks[BATCH];

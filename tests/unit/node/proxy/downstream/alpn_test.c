@@ -61,7 +61,7 @@ static void *line_run(void *unused)
     return unused;
 }
 
-/* ---- the cast ---- */
+/* ---- fixture ---- */
 
 static void put_serve(struct runtime_config *runtime)
 {

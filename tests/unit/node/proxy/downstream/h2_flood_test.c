@@ -14,7 +14,7 @@
 static struct origin origin;
 static struct gateway gateway;
 static struct guest other; /* who must not notice */
-static int still_fd;       /* accepts nobody: what goes there waits */
+static int still_fd;       /* never accepts, so requests to it wait */
 
 static const char *yaml_of(uint16_t port)
 {

@@ -11,7 +11,7 @@
 static struct origin origin;
 static struct gateway gateway;
 static struct guest guest;
-static int still_fd; /* accepts nobody */
+static int still_fd; /* never accepts */
 static const char *http2 = "connectionWindow: 128KiB, resets: 100/10s";
 
 static const char *yaml_of(uint16_t port)
@@ -200,7 +200,7 @@ static void an_early_answer_is_heard_before_the_request_is_cut(void **state)
         nghttp2_submit_rst_stream(guest.session, 0, call->id, NGHTTP2_CANCEL);
     }
     assert_true(in_time > 0); /* all, but on a machine that stands still */
-    /* Who then ends the stream by himself is no flood. */
+    /* A client that then resets the stream itself is not flooding. */
     assert_int_equal(guest_get(&guest, "/")->status, 200);
     assert_int_equal(guest.goaways, 0);
 }
@@ -445,7 +445,7 @@ static void a_listener_says_how_many_streams_may_be_reset(void **state)
     guest_open(&guest, gateway.port);
     for (unsigned i = 1; i <= 4; i++) {
         struct guest_call *call = guest_ask(&guest, "GET", "/hang");
-        GUEST_WAIT(&guest, origin.requests == i); /* so far he is served */
+        GUEST_WAIT(&guest, origin.requests == i); /* still served so far */
         nghttp2_submit_rst_stream(guest.session, 0, call->id, NGHTTP2_CANCEL);
     }
     expect_calm("resets");

@@ -192,7 +192,7 @@ static void so_must_the_body_of_a_stream(void **state)
     static char yaml[4096];
     bool has_said = false, has_said_too = false;
     struct error err = ERROR_NONE;
-    int still_fd; /* accepts nobody */
+    int still_fd; /* never accepts */
     (void)state;
     assert_int_equal(listener_open_fd(SLICE("127.0.0.1:0"), &still_fd, &err), GW_OK);
     listen(still_fd, 8);

@@ -366,7 +366,7 @@ static void a_name_that_the_certificate_is_not_for_is_misdirected(void **state)
     answer = ask_tls(anybody, "a.example", ASK("x.b.example:8443", "/head", ""));
     assert_true(says(answer, "HTTP/1.1 200"));
     free(answer);
-    /* Who got the first certificate for what he asked for, as the Listener says. */
+    /* A client that got the first certificate for its name, as the Listener specifies. */
     answer = ask_tls(anybody, "c.example", ASK("c.example", "/head", ""));
     assert_true(says(answer, "HTTP/1.1 200"));
     free(answer);
@@ -702,7 +702,7 @@ static void an_upstream_that_asks_who_requests_is_told(void **state)
     gateway_publish(&front, plain_yaml(gateway.port), revision++);
     fails_by_tls();
     config.key = key;
-    config.chain = &wrong; /* nobody vouches for it */
+    config.chain = &wrong; /* no trusted CA signed it */
     dial_by(config);
     gateway_publish(&front, plain_yaml(gateway.port), revision++);
     fails_by_tls();

@@ -144,7 +144,7 @@ static void a_sticky_cookie_brings_the_client_back(void **state)
         assert_null(header_of(&answer, "set-cookie"));
         answer_free(&answer);
     }
-    /* One that names nobody is replaced. */
+    /* A cookie that names no endpoint is replaced. */
     who_answers("Cookie: gw=0123456789abcdef", &answer);
     assert_non_null(header_of(&answer, "set-cookie"));
     answer_free(&answer);

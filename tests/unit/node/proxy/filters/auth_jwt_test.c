@@ -27,7 +27,8 @@ static int tear_down(void **state)
     return 0;
 }
 
-/* A Route for all with `route` in its spec, and one for /head/open that asks nobody. */
+/* A Route for all with `route` in its spec, and one for /head/open without
+ * authentication. */
 static const char *yaml_of(const struct issuer *of, const char *route)
 {
     static char yaml[8192];
@@ -117,7 +118,7 @@ static void a_token_lets_its_bearer_pass(void **state)
                     "\r\nauthorization: bearer ", NULL);
     assert_upstream("/head", bearer(&issuer, "\"sub\":\"a-1\""),
                     "\r\nx-consumer: ann\r\nx-consumer-groups: staff\r\n", NULL);
-    assert_refused(bearer(&issuer, "\"sub\":\"g-1\""), 401); /* he is disabled */
+    assert_refused(bearer(&issuer, "\"sub\":\"g-1\""), 401); /* disabled */
     assert_refused(bearer(&issuer, "\"sub\":\"a\\r\\nx-evil: 1\""), 401);
     assert_refused(bearer(&other, "\"sub\":\"bob\""), 401);
     snprintf(twice, sizeof twice, "%s", bearer(&issuer, "\"sub\":\"bob\""));

@@ -49,7 +49,7 @@ static const char people[] =
     "  disabled: true\n  apiKeys: [{id: a, sha256: "
     "e096c45c35a8e1c3827c78ffcb664e12611222877e59c1eeebdedf6ffdbba399}]\n---\n";
 
-/* A Route for all, with `route` in its spec, and one for /open that asks nobody. */
+/* A Route for all, with `route` in its spec, and one for /open without authentication. */
 static const char *yaml_of(const char *route)
 {
     static char yaml[8192];
@@ -119,7 +119,7 @@ static void keys_overlap_and_run_out(void **state)
     assert_upstream(KEY("second-key"), "\r\nx-consumer: ann\r\n", NULL);
     assert_refused(KEY("old-key"), 401, "auth_invalid");
     assert_refused(KEY("late-key"), 401, "auth_invalid");
-    assert_refused(KEY("gone-key"), 401, "auth_invalid"); /* he is disabled */
+    assert_refused(KEY("gone-key"), 401, "auth_invalid"); /* disabled */
     assert_refused(KEY("both-key"), 401, "auth_invalid"); /* whose is it? */
     gateway_stop(&gateway);
 }
@@ -436,8 +436,8 @@ static void a_consumer_s_own_limit_replaces_the_policy_s(void **state)
     gateway_stop(&gateway);
 }
 
-/* Nothing is granted to this node, so the call waits, and is asked anew: with the key that
- * does not go on. */
+/* This node has no allowance, so the request waits and is then checked again, with a key
+ * that is not forwarded. */
 static void who_waits_for_his_rate_is_still_known(void **state)
 {
     (void)state;

@@ -42,7 +42,8 @@ static bool is_anybody_handed_over(void)
     return failure_table_take(&gateway_shared_counters->strikes, &strike);
 }
 
-/* One call of his. It is booked behind its answer, and before the connection ends. */
+/* One request from the client. It is recorded after the response and before the
+ * connection closes. */
 static bool is_one_too_many(const char *client)
 {
     struct visitor visitor;

@@ -83,7 +83,7 @@ static void clients_are_told_apart_by_a_header(void **state)
     assert_int_equal(ask_status(gateway.port, WITH("a")), 200);
     assert_int_equal(ask_status(gateway.port, WITH("a")), 429);
     assert_int_equal(ask_status(gateway.port, WITH("b")), 200);
-    /* Who names another's address spends nothing of his. */
+    /* A client that names another's address does not use up that address's limit. */
     assert_int_equal(ask_status(gateway.port, WITH("203.0.113.7")), 200);
     assert_int_equal(ask_status(gateway.port, FROM("203.0.113.7")), 200);
     /* Leaving it out is no way around. */
@@ -166,7 +166,7 @@ static void a_limit_is_the_node_s_whichever_worker_is_asked(void **state)
     gateway_shared_counters = shared_counters_new();
     gateway_start(&gateway, yaml);
     gateway_start(&other, yaml);
-    /* Who has one connection has one worker, and all of his limit all the same. */
+    /* A client with one connection reaches one worker, and still gets its whole limit. */
     for (int i = 0; i < 4; i++)
         assert_int_equal(ask_status(gateway.port, GET("/")), 200);
     for (int i = 0; i < 2; i++)

@@ -25,7 +25,7 @@ static int tear_down(void **state)
     return 0;
 }
 
-/* Service nobody has no endpoint that takes calls. */
+/* The Service "nobody" has no available endpoint. */
 static const char *yaml_of(const char *route)
 {
     static char yaml[4096];
@@ -355,7 +355,7 @@ static void what_is_too_large_is_not_copied(void **state)
     assert_true(gateway_metric(&gateway, "gw_mirrors_dropped_total{service=\"second\"}") ==
                 1);
     assert_int_equal(two.requests, before);
-    /* Nor where there is nobody. */
+    /* Nor when the mirror has no endpoint. */
     gateway_publish(&gateway, yaml_of("  service: first\n  mirror: {service: nobody}\n"),
                     2);
     assert_int_equal(ask_status(gateway.port, GET("/")), 200);
@@ -498,7 +498,7 @@ static void what_must_stay_as_it_is_is_not_compressed(void **state)
         &answer);
     assert_header(&answer, "content-encoding", NULL);
     answer_free(&answer);
-    /* HEAD tells of what GET would get: no length, which nobody knows yet. */
+    /* HEAD describes what GET would return: no length, because it is not known yet. */
     ask_gzip("HEAD", "/with/3", &answer);
     assert_header(&answer, "content-encoding", "gzip");
     assert_header(&answer, "etag", "W/\"v1\"");

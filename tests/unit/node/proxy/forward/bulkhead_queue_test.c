@@ -235,7 +235,8 @@ static void *ask_often(void *of)
     return (void *)answered;
 }
 
-/* A line that nobody tells of a free place would wait for its minute, and fail the test. */
+/* If the queue were not told of a free slot, it would wait for a minute and fail the
+ * test. */
 static void no_line_of_two_workers_is_forgotten(void **state)
 {
     pthread_t threads[6];
@@ -287,7 +288,7 @@ static void who_matters_more_waits_for_nobody_who_matters_less(void **state)
     assert_refused("/", "concurrency_limit");
 
     assert_int_equal(ask_status(gateway.port, GET("/critical")), 200);
-    /* Nor has the one in line lost his place by that. */
+    /* The queued request has not lost its position either. */
     assert_refused("/", "concurrency_limit");
     leave(&waiting);
     while (count > 0)

@@ -233,7 +233,7 @@ static void a_connection_serves_its_client_alone_and_ends_with_it(void **state)
     expect_told(of_first, &first);
     expect_request(of_first, "/1");
     answer_to(of_first, &first);
-    /* It is idle now, but for nobody else. */
+    /* The connection is idle now, but no other client may use it. */
     send_get(&second, "/2");
     int of_second = accept_one();
     expect_told(of_second, &second);

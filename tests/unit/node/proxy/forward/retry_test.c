@@ -417,7 +417,7 @@ static void a_split_goes_by_header_and_by_weight(void **state)
     gateway_stop(&gateway);
 }
 
-/* Either wait would end behind the deadline, and then nobody is tried again. */
+/* Either wait would end after the deadline, so there is no retry. */
 static void a_wait_has_a_top_and_need_not_be_the_upstream_s(void **state)
 {
     (void)state;

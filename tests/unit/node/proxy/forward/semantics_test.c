@@ -113,7 +113,7 @@ static void a_refusal_comes_instead_of_100(void **state)
     answer_free(&answer);
     assert_true(visitor_is_closed(&visitor));
     visitor_close(&visitor);
-    /* The same where there is nobody to ask. */
+    /* The same when the upstream is down. */
     visitor_open(&visitor, gateway.port);
     write_text(visitor.fd, EXPECT("/dead"));
     assert_int_equal(next_status(&visitor, &answer), 502);

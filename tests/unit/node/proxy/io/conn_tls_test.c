@@ -205,7 +205,7 @@ static int tear_down(void **state)
     assert_int_equal(blocks.used_bytes, 0);
     io_batch_deinit(&flows);
     buffer_pool_deinit(&blocks);
-    assert_int_equal(ERR_peek_error(), 0); /* nobody's error is left for the next one */
+    assert_int_equal(ERR_peek_error(), 0); /* no error is left for the next connection */
     return 0;
 }
 

@@ -373,7 +373,7 @@ static void an_endpoint_that_speaks_http1_is_given_up(void **state)
     close(listen_fd);
 }
 
-/* nghttp2 says goodbye to it, and would then wait for what nobody sends. */
+/* nghttp2 ends it, and would then wait for data that never arrives. */
 static void an_endpoint_that_breaks_the_rules_fails_all_its_streams(void **state)
 {
     struct visitor visitor;

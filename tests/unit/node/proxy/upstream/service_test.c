@@ -132,7 +132,7 @@ static void a_connection_is_waited_for_as_long_as_the_service_says(void **state)
     int full;
     (void)state;
 
-    /* With its queue full, a socket lets nobody know that it is there. */
+    /* A socket with a full accept queue does not respond to connects. */
     assert_int_equal(listener_open_fd(SLICE("127.0.0.1:0"), &full, &err), GW_OK);
     assert_int_equal(listen(full, 0), 0);
     const uint16_t port = port_of(full);

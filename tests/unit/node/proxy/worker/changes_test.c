@@ -118,7 +118,7 @@ static void the_later_section_has_the_last_word(void **state)
     gateway_stop(&gateway);
 }
 
-/* Two of them would let nobody read the answer. */
+/* With two such headers, browsers would reject the response. */
 static void what_cors_says_is_said_once(void **state)
 {
     struct answer answer;

@@ -99,7 +99,7 @@ static void the_oldest_without_a_head_make_way_and_nobody_else(void **state)
     for (size_t i = 0; i < MANY; i++) {
         slow[i] = dial(gateway.port);
         write_text(slow[i], i % 2 == 0 ? "GET / HTTP/1.1\r\nX: " : "P");
-        assert_int_equal(status_on(&kept), 200); /* and those before him have been read */
+        assert_int_equal(status_on(&kept), 200); /* and the earlier ones have been read */
     }
     assert_int_equal(ask_status(gateway.port, GET("/head")), 200);
     assert_true(limited("displaced") >= MANY - FULL);
@@ -214,7 +214,7 @@ static void idle_connections_to_endpoints_make_way(void **state)
     gateway_stop(&gateway);
 }
 
-/* A byte from each, and somebody who wants in. */
+/* Sends a byte on each connection, then a request from a new client. */
 static bool drip(const struct guest *guests, size_t count)
 {
     for (size_t i = 0; i < count; i++)

@@ -167,7 +167,7 @@ static void who_does_not_read_cannot_take_more(void **state)
 #define RESTING_MEMORY ((uint64_t)5 << 20) /* 1 %: 51 KiB */
 #define RESTING        200                 /* of half a kilobyte each: more than that */
 
-/* Their owners keep them for as long as they may, and nobody else would be served. */
+/* Their clients hold them for as long as allowed, and no other client would be served. */
 static void connections_that_rest_give_way(void **state)
 {
     static struct visitor resting[RESTING];
