@@ -1,12 +1,12 @@
-/* The write client of the benchmarks, for both the product's admin API and for etcd's
+/* The write client of the benchmarks, for both the product's admin API and etcd's
  * JSON gateway, one small value a write, over keep-alive connections that each have one
  * write under way.
  *
  *   writes gw|etcd HOST:PORT|unix:PATH[,...] [--connections N] [--seconds S] [--warm S]
  *          [--keys N] [--first N] [--count N] [--rate N] [--bytes N]
  *
- * gw    PUT /v1/resources/policy/bench-K, whose spec is 100 bytes of JSON, or N etcd
- * POST /v3/kv/put, with a value of the same size
+ * gw    PUT /v1/resources/policy/bench-K, whose spec is 100 bytes of JSON, or N
+ * etcd  POST /v3/kv/put, with a value of the same size
  *
  * K is drawn from N keys, or with --count counted up from --first, each once. Every
  * value differs, since a write that changes nothing needs no consensus. With --rate the

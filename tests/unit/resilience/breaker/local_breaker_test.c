@@ -84,8 +84,7 @@ static void the_ramp_goes_on_from_its_step_by_what_comes(void **state)
 
     assert_int_equal(local_breaker_share(&alone, &rules), 5000);
     turn(&alone, false, 1000000);
-    assert_int_equal(local_breaker_share(&alone, &rules),
-                     5000); /* no requests: it holds */
+    assert_int_equal(local_breaker_share(&alone, &rules), 5000); /* no requests: it holds */
     local_breaker_count(&alone, 1, 0);
     turn(&alone, false, 1000000);
     assert_int_equal(alone.step, 3);

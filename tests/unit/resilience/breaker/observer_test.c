@@ -278,8 +278,7 @@ static void a_grant_that_comes_late_is_declined(void **state)
 
     record(c, "shop@eu", &breaker);
     uint64_t number = claims(c)->number;
-    c->time.boot_ms +=
-        BREAKER_SLACK_MS + 1; /* the machine slept: only this clock jumps */
+    c->time.boot_ms += BREAKER_SLACK_MS + 1; /* the machine slept: only this clock jumps */
     grant(c, &breaker, number, 50);
     assert_int_equal(tag_of(c, "shop")->probe.number, 0);
     assert_int_equal(observer_counters(c->observer).declined, 1);

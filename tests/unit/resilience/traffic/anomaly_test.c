@@ -263,7 +263,8 @@ static void a_calm_day_of_many_clients_has_less_than_one_an_hour(void **state)
             worst = in_hour > worst ? in_hour : worst;
         }
         for (unsigned i = 0; i < CLIENTS; i++)
-            assert_int_equal(town.found[i] & 1u << ANOMALY_RATE, 0); /* no client is rejected */
+            assert_int_equal(town.found[i] & 1u << ANOMALY_RATE,
+                             0); /* no client is rejected */
     }
     print_message("# %u clients: %u false in 3 calm days, at most %u an hour\n", CLIENTS,
                   all, worst);

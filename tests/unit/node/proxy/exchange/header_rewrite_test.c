@@ -43,8 +43,7 @@ static void a_trusted_proxy_is_believed_and_added_to(void **state)
         "for=203.0.113.7\r\nGw-Relay: eu/one\r\n\r\n",
         &answer);
     assert_int_equal(answer.status, 200);
-    assert_null(
-        strcasestr(answer.body, "gw-relay")); /* only gateways may send it */
+    assert_null(strcasestr(answer.body, "gw-relay")); /* only gateways may send it */
     assert_non_null(strstr(
         answer.body, "\r\nx-forwarded-for: 6.6.6.6, 203.0.113.7, 10.1.2.3, 127.0.0.1\r\n"));
     assert_non_null(strstr(answer.body, "\r\nx-forwarded-proto: https\r\n"));
