@@ -126,7 +126,8 @@ static bool note_partial_response(const struct exchange *exchange)
             continue;
         log_event(LOG_INFO, "proxy", "endpoint responds on a route again",
                   LOG_SLICE("endpoint", exchange->endpoint->key),
-                  LOG_SLICE("route", exchange->plan->route));
+                  LOG_SLICE("route", exchange->plan->route),
+                  LOG_MESSAGE("the endpoint responds to requests of this route again"));
         for (uint32_t i = 0; i < service->target->endpoint_count; i++)
             if ((part = find_in(exchange, scope, service->lives[i]->suspicion)) != NULL)
                 suspicion_hasten_trial(part, now_ms);
@@ -142,7 +143,8 @@ void hang_note_response(const struct worker_config_service *service, uint32_t in
     if (suspicion_responded(endpoint->live.suspicion, now_ms) < HANG_SUSPECTED)
         return;
     log_event(LOG_INFO, "proxy", "endpoint responds again",
-              LOG_SLICE("endpoint", endpoint->key));
+              LOG_SLICE("endpoint", endpoint->key),
+              LOG_MESSAGE("the endpoint responds to requests again"));
     for (uint32_t i = 0; i < service->target->endpoint_count; i++)
         suspicion_hasten_trial(service->lives[i]->suspicion, now_ms);
 }
@@ -177,13 +179,17 @@ static void suspect(const struct exchange *exchange, enum scope scope, uint32_t 
     if (suspicion == NULL || !suspicion_suspect(suspicion, client, now_ms))
         return;
     if (scope == SCOPE_ENDPOINT)
-        log_event(LOG_WARN, "proxy", "requests are overdue: other endpoints are preferred",
-                  LOG_SLICE("endpoint", endpoint->key));
+        log_event(
+            LOG_WARN, "proxy", "requests are overdue: other endpoints are preferred",
+            LOG_SLICE("endpoint", endpoint->key),
+            LOG_MESSAGE("the endpoint appears to hang, so other endpoints are preferred"));
     else if (hang_suspicion(exchange, endpoint->live.suspicion) == suspicion)
         log_event(LOG_WARN, "proxy",
                   "requests of a route are overdue: other endpoints are preferred",
                   LOG_SLICE("endpoint", endpoint->key),
-                  LOG_SLICE("route", exchange->plan->route));
+                  LOG_SLICE("route", exchange->plan->route),
+                  LOG_MESSAGE("the endpoint appears to hang on this route, "
+                              "so other endpoints are preferred"));
 }
 
 /* With little traffic, each endpoint of a hung region would take seconds to collect its own
