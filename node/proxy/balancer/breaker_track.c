@@ -1,5 +1,5 @@
-/* Only a request that can be retried elsewhere is an endpoint's trial: other endpoints are
- * healthy, so its client need not pay for the test. */
+/* Records attempts in the health state. Only a request that can be retried elsewhere is an
+ * endpoint's trial: other endpoints are healthy, so the trial need not fail its client. */
 #include "node/proxy/balancer/breaker_track.h"
 
 #include "base/hash.h"
@@ -11,7 +11,7 @@
 
 /* ---- the client ---- */
 
-/* No hash: the bytes that count fit beside a mark, and so it is never 0. */
+/* The network prefix fits beside a tag, so no hash is needed and the result is never 0. */
 static uint64_t network_of(const uint8_t *ip, bool is_ip6)
 {
     uint64_t first;
@@ -22,7 +22,7 @@ static uint64_t network_of(const uint8_t *ip, bool is_ip6)
     return UINT64_C(6) << 56 | be64toh(first) >> 8;
 }
 
-/* As a trusted proxy told it. */
+/* Parses an address that a trusted proxy reported. */
 static bool parse_ip(struct slice text, uint8_t ip[16], bool *ret_is_ip6)
 {
     char copy[INET6_ADDRSTRLEN + 1];
@@ -106,7 +106,7 @@ static bool is_failure(const struct conditions *failures, enum outcome outcome)
     case OUTCOME_TIMEOUT:
         return failures->timeout;
     case OUTCOME_RESET:
-    case OUTCOME_INVALID: /* to us the same: no answer came */
+    case OUTCOME_INVALID: /* like a reset: no usable response */
         return failures->reset;
     default:
         return false;
@@ -181,7 +181,7 @@ void breaker_track_answered(struct exchange *exchange, unsigned status)
                                                          : HEALTH_STATE_GOOD;
 
     exchange->is_booked = true;
-    if (exchange_is_relayed_out(exchange)) /* the other gateway's to book */
+    if (exchange_is_relayed_out(exchange)) /* the other gateway records it */
         return;
     book(exchange, exchange->endpoint_index, outcome);
     if (has_trial(exchange))

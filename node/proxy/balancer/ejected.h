@@ -1,8 +1,7 @@
 /* Sends requests to ejected endpoints while all endpoints in use fail.
  *
- * An ejection rests on other endpoints doing better. Once they do not, a request has
- * nothing to lose at an ejected endpoint, which may have recovered. The worker's thread
- * only. */
+ * An endpoint is ejected because others do better. Once they do not, a request has nothing
+ * to lose at an ejected endpoint, which may have recovered. The worker's thread only. */
 #ifndef GW_NODE_PROXY_BALANCER_EJECTED_H
 #define GW_NODE_PROXY_BALANCER_EJECTED_H
 

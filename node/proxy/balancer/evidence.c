@@ -160,7 +160,7 @@ enum outcome evidence_outcome(const struct exchange *exchange, enum outcome outc
 
 /* ---- responses ---- */
 
-/* An upstream may say so at once, if it knows that the time is not enough. */
+/* An upstream may report a timeout at once, if it knows that the deadline is too short. */
 static bool reports_deadline(const struct exchange *exchange,
                              const struct http_message *message)
 {

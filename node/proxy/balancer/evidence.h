@@ -21,7 +21,7 @@ struct evidence_attempt {
     const struct upstream *upstream; /* NULL: there is no connection */
     uint64_t began_ms;
     bool was_reused;
-    bool is_unprocessed; /* the upstream said that it did not process the request */
+    bool is_unprocessed; /* the upstream reported that it did not process the request */
 };
 
 /* Each of these returns `outcome` if it is evidence, and otherwise OUTCOME_CANCELLED. */
@@ -36,7 +36,7 @@ enum outcome evidence_hedge_outcome(const struct exchange *exchange,
 enum outcome evidence_failure(const struct worker *worker,
                               const struct evidence_attempt *attempt, enum outcome outcome);
 
-/* Judges the response head of the current attempt, once `took_us` is set. Sets the
+/* Evaluates the response head of the current attempt, once `took_us` is set. Sets the
  * exchange's `is_response_evidence` and `is_latency_sample`. */
 void evidence_read_response(struct exchange *exchange, const struct http_message *message);
 

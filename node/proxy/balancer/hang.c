@@ -1,5 +1,5 @@
-/* A request that is answered in time costs a hash of its target and a table lookup. Its
- * check shares the exchange's lazy timer. */
+/* Hang detection. A request that gets its response in time costs a hash of its target and
+ * a table lookup. Its check shares the exchange's lazy timer. */
 #include "node/proxy/balancer/hang.h"
 
 #include "base/hash.h"
@@ -202,7 +202,7 @@ static void judge_region(const struct exchange *exchange, enum scope scope, uint
     const uint64_t regions = service->target->balance_set.regions;
     struct hang_evidence sum = {0};
 
-    if (region.size == 0 || (regions & (regions - 1)) == 0) /* no other region is there */
+    if (region.size == 0 || (regions & (regions - 1)) == 0) /* there is no other region */
         return;
     for (uint32_t i = 0; i < service->target->endpoint_count; i++) {
         const struct suspicion *suspicion =

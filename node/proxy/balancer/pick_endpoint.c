@@ -169,8 +169,8 @@ void pick_endpoint_leave(struct worker *worker, const struct worker_config_servi
                            service->target->name, to->name, to->region, outcome);
 }
 
-/* An endpoint given by name may stand for several addresses, which come in turn: one try
- * does not use it up. */
+/* A DNS name may resolve to several addresses, which are used in turn. So one attempt does
+ * not exhaust such an endpoint. */
 static bool has_another_address(const struct exchange *exchange, uint32_t index,
                                 unsigned tries)
 {
@@ -208,7 +208,7 @@ bool pick_endpoint_has_address_left(const struct exchange *exchange)
     return false;
 }
 
-/* Endpoints that are down may be back before their checks say so. */
+/* Endpoints that are down may recover before their health checks notice. */
 static bool may_try_down(const struct target_service *target)
 {
     return target->watch->panic_below > 0 && target->panic != PANIC_NONE;
@@ -251,7 +251,7 @@ bool pick_endpoint_has_stable_endpoint(const struct worker_config_service *servi
     return false;
 }
 
-/* Picks an endpoint that is up and not suspected, unless a panic says otherwise. */
+/* Picks an endpoint that is up and not suspected, except as panic mode requires. */
 static uint32_t pick_healthy(const struct balance_call *call,
                              const struct target_service *target)
 {

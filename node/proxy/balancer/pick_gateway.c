@@ -1,4 +1,4 @@
-/* There are few gateways, so all of them are compared. */
+/* Picks a relay gateway. There are few gateways, so all of them are compared. */
 #include "node/proxy/balancer/pick_gateway.h"
 
 #include "node/proxy/exchange/auth_pin.h"
@@ -57,7 +57,7 @@ uint32_t pick_gateway(const struct exchange *exchange, const struct target_servi
             continue;
         if (i == pinned)
             return i;
-        /* The least busy one takes what is too much here. */
+        /* The least busy gateway gets the requests that this node would shed. */
         double cost =
             exchange->is_surplus ? HEALTH_STATE_ALL - room : cost_of(relay, i, now_us);
         if (best == BALANCE_NONE || cost < least) {

@@ -7,7 +7,7 @@
 
 static inline bool resend_may_go_elsewhere(const struct exchange *exchange)
 {
-    /* Another endpoint does not have the client's login, and would answer 401 first. */
+    /* Another endpoint does not have the client's login, and would respond 401 first. */
     return !exchange_is_relayed_out(exchange) && exchange->upgrade.size == 0 &&
            !exchange->has_connection_auth &&
            auth_pin_endpoint(exchange, exchange->service) == BALANCE_NONE;

@@ -1,8 +1,9 @@
-/* Lines of the access log.
+/* Formats the lines of the access log.
  *
- * A line has a limit, since a pipe takes no more at once: what a client sends is cut
- * to a length of its own, and what then still does not fit is left out, never the
- * end of the line. Costs a microsecond, most of it for the request's part. */
+ * A line has a maximum size, because a pipe accepts only that much in one write. Each
+ * value from the client is truncated to its own limit. Fields that still do not fit are
+ * omitted, but the end of the line never is. A line costs about a microsecond, most of it
+ * for the request's part. */
 #include "node/proxy/exchange/access_format.h"
 
 #include "base/time.h"
@@ -36,8 +37,8 @@ static void put(struct line *line, struct slice s)
     line->size += s.size;
 }
 
-/* A piece of a value. In JSON bytes above 0x7f are told by number, as Latin-1: what
- * a client sends need not be UTF-8, and a line must be. */
+/* Writes part of a value. Bytes above 0x7f are escaped as Latin-1 code points, because a
+ * line must be valid UTF-8 and a client's input need not be. */
 static void put_escaped(struct line *line, struct slice s)
 {
     static const char digits[] = "0123456789abcdef";
@@ -83,11 +84,11 @@ static void put_key(struct line *line, struct slice key)
     }
 }
 
-/* Without a word of their own in JSON they need quotes; in text when they hold
- * anything that would end them. */
+/* In JSON a value is always quoted. In text it is quoted if it is empty or contains a byte
+ * that would end it. */
 static void put_text(struct line *line, struct slice key, struct slice value, size_t most)
 {
-    /* Room for the key, the worst of the value, and the rest of the line. */
+    /* Needs space for the key and its punctuation; the value is truncated. */
     if (line->capacity - line->size < key.size + 16)
         return;
     put_key(line, key);
@@ -105,14 +106,14 @@ static void put_text(struct line *line, struct slice key, struct slice value, si
         put(line, SLICE("\""));
 }
 
-/* Absent rather than empty. */
+/* Omits the field if the value is empty. */
 static void put_some(struct line *line, struct slice key, struct slice value)
 {
     if (value.size > 0)
         put_text(line, key, value, VALUE_MAX);
 }
 
-/* False: left out. */
+/* Returns false if the field does not fit. */
 static bool put_number(struct line *line, struct slice key, uint64_t value)
 {
     if (line->capacity - line->size < key.size + 24)
@@ -144,7 +145,7 @@ void access_routed(struct exchange *exchange)
         rng_below(&exchange->worker->rng, GW_SHARE_ALL) < plan->log_sample;
 }
 
-/* Draws. */
+/* Makes the sampling decision, and returns whether the request may be logged. */
 static bool is_wanted(struct exchange *exchange,
                       const struct runtime_config_settings *settings)
 {
@@ -239,7 +240,7 @@ static void end_line(struct line *line, struct worker *worker)
         metric_add(worker->log_written, 1);
 }
 
-/* Why there were more attempts than one, in their order: "upstream_reset,503". */
+/* The cause of each retry, in order: "upstream_reset,503". */
 static void put_failures(struct line *line, const struct exchange *exchange)
 {
     char text[EXCHANGE_FAILURES * 24];
@@ -285,8 +286,8 @@ static void put_target(struct line *line, const struct exchange *exchange)
         put_ms(line, SLICE("upstream_ms"), exchange->took_us);
 }
 
-/* All but the line's end. A line of JSON beside a log of text has the request's part as it
- * stands there. */
+/* Writes everything except the line's terminator. If the line is JSON and the log is text,
+ * the request's part is included as one string. */
 static void put_exchange(struct line *line, const struct exchange *exchange)
 {
     const struct runtime_config *runtime = exchange->serving->runtime;
@@ -316,7 +317,7 @@ static void put_exchange(struct line *line, const struct exchange *exchange)
     if (exchange->service != NULL)
         put_target(line, exchange);
     put_wait(line, exchange);
-    put_some(line, SLICE("consumer"), exchange->consumer); /* he may have chosen it */
+    put_some(line, SLICE("consumer"), exchange->consumer); /* may be client input */
     line->capacity += TAIL_MAX;
     put_ms(line, SLICE("duration_ms"), time_monotonic_us() - exchange->started_us);
     put_number(line, SLICE("bytes_in"), exchange->body_size);
@@ -324,7 +325,7 @@ static void put_exchange(struct line *line, const struct exchange *exchange)
     put_number(line, SLICE("config_revision"), exchange->serving->revision);
 }
 
-/* Takes the line's end, which may have LF. */
+/* Stores the line among the recent errors. Removes its LF, or closes its object. */
 static void remember(struct worker *worker, struct slice request_id, struct line *line)
 {
     if (line->data[line->size - 1] == '\n') {

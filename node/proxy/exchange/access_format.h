@@ -1,25 +1,26 @@
-/* What the access log says of a call (node/observe/access_log.h takes the lines).
+/* Formats the access log entry of a request. node/observe/access_log.h writes the lines.
  *
- * The request's part is written when its head is there, into the exchange's arena;
- * the rest when all is over. A line is JSON, or key=value. The worker's thread. */
+ * The request's part is formatted into the exchange's arena when the head arrives, and the
+ * rest when the exchange ends. A line is JSON or key=value. The worker's thread only. */
 #ifndef GW_NODE_PROXY_EXCHANGE_ACCESS_FORMAT_H
 #define GW_NODE_PROXY_EXCHANGE_ACCESS_FORMAT_H
 
 #include "node/proxy/exchange/exchange.h"
 
-/* The head has come. Draws whether the call is to be logged, for what it is worth. */
+/* Called when the request head has arrived. Makes a provisional sampling decision. */
 void access_begin(struct exchange *exchange, const struct http_message *message);
-/* The same of a connection that is not HTTP: "tcp" or "tls", and the name it asked for. */
+/* The same for a connection that is not HTTP. `protocol` is "tcp" or "tls", and
+ * `server_name` is the SNI. */
 void access_begin_raw(struct exchange *exchange, struct slice protocol,
                       struct slice server_name);
-/* Its route is known: draws again if that has a sample of its own. */
+/* Called after routing. Samples again if the route has its own sample rate. */
 void access_routed(struct exchange *exchange);
-/* The call is over, and its status, reason and sizes stand. */
+/* Called when the exchange is over and its status, reason and sizes are final. */
 void access_end(struct exchange *exchange);
-/* A head that could not be parsed. */
+/* Logs a request whose head could not be parsed. */
 void access_malformed(struct downstream *downstream, unsigned status, enum reason reason,
                       struct slice request_id);
-/* Counts what was lost; once a second. */
+/* Counts the lines that were lost. Called once a second. */
 void access_sweep(struct worker *worker);
 
 #endif

@@ -1,10 +1,13 @@
-/* A caller's place on a split is a number of 64 bits, from its address or its
- * cookie, hashed with the route's name: a change of weights moves only callers
- * near the border that moved, and two routes split their callers independently.
+/* Traffic splits, hash keys and sticky cookies.
  *
- * Cookies are set once, not with every answer: an answer with Set-Cookie is one
- * that caches leave alone. A sticky cookie so ends at its age, and the caller is
- * placed anew. It names the endpoint by a hash: addresses are nobody's business. */
+ * A client's position on a split is a 64-bit number from its Consumer, address or cookie,
+ * hashed with the route's name. A change of weights therefore moves only the clients near
+ * the boundary that moved, and two routes split their clients independently.
+ *
+ * Cookies are set once and not with every response, because caches do not store a response
+ * with Set-Cookie. So a sticky cookie expires at its Max-Age, and the client is then
+ * balanced again. The cookie identifies the endpoint by a hash, to keep its address
+ * private. */
 #include "node/proxy/exchange/affinity.h"
 
 #include "base/hash.h"
@@ -53,7 +56,8 @@ static bool holds(const struct plan_split *split, const struct route_query *quer
     return split->when_present || slice_equal(value, split->when_exact);
 }
 
-/* Below the plan's total weight. Who is no consumer is his address. */
+/* Returns a position below the plan's total weight. A client that is not a Consumer is
+ * identified by its address. */
 static uint64_t place_on(struct exchange *exchange, const struct route_query *query,
                          struct slice client_ip)
 {

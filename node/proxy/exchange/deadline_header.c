@@ -1,10 +1,11 @@
-/* The head stands in the arena with room behind it; only its end is written again. */
+/* Writes the deadline header. The head is kept in the arena with spare capacity after it,
+ * so that each attempt rewrites only its end. */
 #include "node/proxy/exchange/deadline_header.h"
 
 #include "http/grpc.h"
 #include "node/proxy/exchange/header_rewrite.h"
 
-/* "gw-timeout-ms: ", ten digits, two ends of a line. */
+/* "gw-timeout-ms: ", ten digits and two CRLFs. */
 #define END_BYTES 40u
 
 static struct slice name_of(const struct exchange *exchange)
@@ -19,7 +20,7 @@ static void be_due_after(struct exchange *exchange, uint64_t ms)
     if (due_ms >= exchange->total_due_ms)
         return;
     exchange->total_due_ms = due_ms;
-    if (!exchange->is_guest) /* else the first gateway says whose it is (peer_relay_in.c) */
+    if (!exchange->is_guest) /* otherwise set by peer_relay_in.c */
         exchange->has_client_deadline = true;
 }
 
@@ -56,13 +57,13 @@ void deadline_header_begin(struct exchange *exchange, const struct http_message 
     limit_progress(exchange);
 }
 
-/* When nobody waits for this attempt any more; UINT64_MAX: not said. */
+/* When the gateway stops waiting for this attempt; UINT64_MAX: no header is sent. */
 static uint64_t due_of(const struct exchange *exchange)
 {
     uint32_t per_try_ms = exchange->plan->retry.per_try_ms;
     uint64_t try_due_ms = core_after(exchange->worker, per_try_ms);
 
-    /* A stream may outlast the plan's timeouts, which end with the head of its answer. */
+    /* A stream may outlast the plan's timeouts, which end with the response head. */
     if (exchange->is_grpc)
         return exchange->grpc_due_ms;
     return try_due_ms < exchange->total_due_ms ? try_due_ms : exchange->total_due_ms;
@@ -87,7 +88,7 @@ bool deadline_header_add(struct exchange *exchange, struct slice line)
 {
     const struct slice head = exchange->head;
     char *copy = arena_alloc(&exchange->arena, head.size + line.size + END_BYTES);
-    size_t first = slice_find_byte(head, '\n') + 1; /* the request line is there */
+    size_t first = slice_find_byte(head, '\n') + 1; /* after the request line */
 
     if (copy == NULL)
         return false;
@@ -103,7 +104,7 @@ bool deadline_header_add(struct exchange *exchange, struct slice line)
 void deadline_header_tell(struct exchange *exchange)
 {
     uint64_t now_ms = core_now_ms(exchange->worker), due_ms = due_of(exchange);
-    uint64_t left_ms = due_ms > now_ms ? due_ms - now_ms : 1; /* 0 could mean for ever */
+    uint64_t left_ms = due_ms > now_ms ? due_ms - now_ms : 1; /* 0 could mean no limit */
     char room[GRPC_TIMEOUT_SIZE];
     struct h1_write out;
 

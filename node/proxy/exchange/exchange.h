@@ -115,7 +115,7 @@ struct exchange {
     uint8_t method; /* enum http_method */
     uint8_t minor;
     bool client_keep_alive;
-    uint8_t reason; /* enum reason of what went wrong */
+    uint8_t reason; /* enum reason of the failure */
     struct match_state match;
     struct slice request_id;
     struct slice consumer; /* the authenticated name, or the certificate's subject */
@@ -187,7 +187,7 @@ struct exchange {
     uint32_t change_count;
     uint32_t plain_changes;           /* without those of `body_encoder` */
     const struct plan *reply;         /* what local_reply_plan() sends; NULL: `plan` */
-    const struct slice *reply_values; /* of its headers, then its body; made early */
+    const struct slice *reply_values; /* of its headers, then its body; expanded early */
     uint64_t retry_after_s;           /* for the Retry-After of an error; 0: none */
     const char *tls_failure;    /* static: why TLS failed in the last attempt, or NULL */
     struct slice reason_detail; /* of `reason`, for the log; not owned */
@@ -288,7 +288,7 @@ static inline bool exchange_excuses_slow_body(const struct exchange *exchange)
     return exchange->phase != PHASE_UPLOAD &&
            (exchange->expects || exchange->answer_started);
 }
-/* Changes a header of the response. A filter reserves the room in `count_headers`. */
+/* Changes a header of the response. A filter reserves the entry in `count_headers`. */
 static inline void exchange_add_change(struct exchange *exchange, struct slice name,
                                        struct slice value, bool add)
 {

@@ -18,8 +18,9 @@ static inline bool header_alias_matters(const struct exchange *exchange)
             exchange->match.aliased_count) != 0;
 }
 
-/* Whether `name`, which is no header that the gateway knows by id, is an alias of one that
- * the plan sets, removes, authenticates by or counts by, or that a route condition read. */
+/* Whether `name`, which is not a header that the gateway knows by id, is an alias of one
+ * that the plan sets, removes, authenticates by or counts by, or that a route condition
+ * read. */
 bool header_alias_is_dropped(const struct exchange *exchange, struct slice name);
 
 /* Whether the plan authenticates or counts by this header, in any spelling. */

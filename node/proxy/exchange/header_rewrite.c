@@ -1,10 +1,10 @@
-/* Heads on their way through.
+/* Rewrites request and response heads, in one pass over the headers and into one buffer.
  *
- * One pass over the headers, into one buffer. What a client says about itself
- * (X-Forwarded-*, Forwarded, X-Real-IP, X-Request-Id, and the same spelt with
- * '_', which CGI-like upstreams read as '-') is dropped unless the peer is a
- * trusted proxy; framing and Host are always written anew. Who a client is by its
- * certificate is ours alone to say: x-forwarded-client-cert of anybody is dropped. */
+ * Headers in which a client describes itself (X-Forwarded-*, Forwarded, X-Real-IP and
+ * X-Request-Id) are dropped unless the peer is a trusted proxy. Their spellings with '_',
+ * which CGI-style upstreams read as '-', are dropped too. Framing and Host are always
+ * regenerated. An incoming x-forwarded-client-cert is dropped unless another gateway
+ * relayed the request. */
 #include "node/proxy/exchange/header_rewrite.h"
 
 #include "http/fields.h"
@@ -29,8 +29,8 @@ bool header_rewrite_is_trusted(const struct downstream *downstream)
     return cidr_set_has(trusted, downstream->peer->ip, downstream->peer->is_ip6);
 }
 
-/* The last element of a list, taken off *list. Read from its end: what a proxy added is
- * well-formed, what its client sent before that need not be. */
+/* Removes the last element from *list and returns it. Parsing starts at the end, because
+ * what a proxy appended is well-formed and what its client sent need not be. */
 static struct slice last_item(struct slice *list)
 {
     bool is_quoted = false;
@@ -43,8 +43,8 @@ static struct slice last_item(struct slice *list)
     return item;
 }
 
-/* "1.2.3.4", "::1" or "[::1]", the first and the last perhaps with a port. Of
- * "::ffff:1.2.3.4" the address of IPv4 that it is. */
+/* Parses "1.2.3.4", "::1" or "[::1]"; the first and the last may have a port. For
+ * "::ffff:1.2.3.4" it returns the IPv4 address. */
 static bool read_ip(struct slice text, struct slice *ret_ip, uint8_t *ret_bytes,
                     bool *ret_is_ip6)
 {
@@ -215,11 +215,11 @@ static bool goes_upstream(const struct http_header *header, bool is_trusted,
         return !exchange->has_forwards;
     case HTTP_HEADER_TRACEPARENT:
     case HTTP_HEADER_TRACESTATE:
-        return exchange->trace == NULL; /* else we say it: see tracing.h */
+        return exchange->trace == NULL; /* otherwise rewritten: see tracing.h */
     default:
         break;
     }
-    if (exchange->is_guest) /* the first gateway has written it as it is to be */
+    if (exchange->is_guest) /* the first gateway has already rewritten it */
         return true;
     if (is_forwarding(header->id))
         return false;
@@ -244,7 +244,8 @@ static bool is_changed(const struct header_change *changes, uint32_t count,
     return false;
 }
 
-/* What the gateway says of itself, unless the configuration has another word on it. */
+/* Whether the gateway writes this header itself: the configuration does not set or remove
+ * it. */
 static bool is_ours(const struct plan *plan, struct slice name)
 {
     return plan->request_header_count == 0 ||
@@ -258,8 +259,8 @@ static void write_ours(struct h1_write *out, const struct plan *plan, struct sli
         h1_write_header(out, name, value);
 }
 
-/* Ours behind what a trusted proxy sent; `told` instead of that, if not empty, where it
- * used the other header. */
+/* Writes a list header: the elements from a trusted proxy, then `ours`. If the proxy used
+ * the other forwarding header, `reported` replaces its elements unless it is empty. */
 static void write_list(struct h1_write *out, const struct plan *plan, struct slice name,
                        const struct http_message *message, bool keep, struct slice told,
                        struct slice ours)
@@ -393,7 +394,7 @@ void header_rewrite_request(struct h1_write *out, const struct exchange *exchang
         is_ours(plan, SLICE("x-forwarded-client-cert")))
         h1_write_header_checked(out, SLICE("x-forwarded-client-cert"),
                                 downstream->peer->client_cert->header);
-    /* RFC 9110 §7.6.3: behind what came; the protocol is that of the request. */
+    /* RFC 9110 §7.6.3: appended to the received Via, with the request's protocol. */
     write_ours(out, plan, SLICE("via"), via);
     write_ours(out, plan, SLICE("x-request-id"), exchange->request_id);
     if (exchange->trace != NULL)
@@ -450,7 +451,7 @@ bool header_rewrite_is_changed(const struct exchange *exchange, struct slice nam
                       name);
 }
 
-/* Of an answer. `Trailer` only announces; it goes where the trailers go. */
+/* Whether a response header is forwarded. `Trailer` is forwarded only if trailers are. */
 static bool goes_downstream(const struct http_header *header,
                             const struct exchange *exchange)
 {
@@ -473,7 +474,7 @@ static void write_framing(struct h1_write *out, const struct exchange *exchange,
     else if (message->framing == HTTP_FRAMING_NONE && message->status != 204 &&
              message->status != 304 && exchange->method != HTTP_METHOD_HEAD &&
              exchange->downstream->type->protocol.size == 0)
-        h1_write_literal(out, "content-length: 0\r\n"); /* HTTP/2 need not say so */
+        h1_write_literal(out, "content-length: 0\r\n"); /* not needed in HTTP/2 */
 }
 
 static void write_changed(struct h1_write *out, const struct exchange *exchange,

@@ -1,5 +1,5 @@
-/* A message is not changed where it stands: its parser may need it again. What changes is a
- * copy of its list of headers, whose texts stay where they are. */
+/* Removes identity headers. A message is never changed in place, because its parser may
+ * need it again. Its list of headers is copied; the names and values are not. */
 #include "node/proxy/exchange/identity_headers.h"
 
 #include "http/fields.h"

@@ -1,4 +1,5 @@
-/* Runs only for an exchange that was rejected or failed. */
+/* Maps a failure reason to a limit. Runs only for an exchange that was rejected or
+ * failed. */
 #include "node/proxy/exchange/limit_cause.h"
 
 #include "node/proxy/exchange/exchange.h"

@@ -131,7 +131,7 @@ static bool is_endpoint(const struct exchange *exchange, const struct uri_host *
     return false;
 }
 
-/* False: the URL is of another site. */
+/* False: the URL belongs to another site. */
 static bool map_origin(const struct exchange *exchange, struct reference *reference)
 {
     const struct location_map *map = exchange->location;

@@ -1,6 +1,6 @@
-/* A span is written whole when it ends; what of the request it tells is written while its
- * bytes are there. Both only for calls whose spans are told, so the writer may take its
- * time: two microseconds a span. */
+/* Writes trace spans. A span is written in one piece when it ends, but the request's
+ * attributes are formatted earlier, while its head is in the read buffer. Both happen only
+ * for sampled requests, so a cost of two microseconds per span is acceptable. */
 #include "node/proxy/exchange/tracing.h"
 
 #include "base/json_write.h"
@@ -19,7 +19,7 @@
 enum span_kind { SPAN_SERVER = 2, SPAN_CLIENT = 3 };
 #define STATUS_ERROR 2u
 
-/* ---- the worker's ---- */
+/* ---- worker state ---- */
 
 void tracing_start(struct worker *worker, struct metrics *metrics)
 {
@@ -47,14 +47,15 @@ void tracing_sweep(struct worker *worker)
     worker->tracing.untrusted_left = (uint32_t)worker_share(worker, TRACING_WISHES);
 }
 
-/* ---- whose trace it is ---- */
+/* ---- incoming trace context ---- */
 
 static const struct runtime_config_settings *settings_of(const struct exchange *exchange)
 {
     return runtime_config_settings(exchange->serving->runtime);
 }
 
-/* Lines of one list (§3.3.1.1). One that cannot be read is dropped, all of it. */
+/* Joins the tracestate lines into one list (W3C Trace Context §3.3.1.1). An invalid list
+ * is dropped entirely. */
 static struct slice read_state(struct exchange *exchange,
                                const struct http_message *message)
 {
@@ -80,8 +81,8 @@ static struct slice read_state(struct exchange *exchange,
     return trace_state_is_valid(state) ? state : none;
 }
 
-/* Anybody may say which trace it is. That all of it is to be told costs something: from a
- * stranger it counts only so often. */
+/* Any client may supply a trace ID. Sampling has a cost, so the sampled flag of untrusted
+ * clients is honoured only at a limited rate. */
 static bool is_granted(struct exchange *exchange)
 {
     if (header_rewrite_is_trusted(exchange->downstream))
@@ -127,7 +128,7 @@ static void end_attribute(struct emit *emit)
     emit_object_end(emit);
 }
 
-/* Absent rather than empty. */
+/* Omits the attribute if the value is empty. */
 static void put(struct emit *emit, const char *key, struct slice value)
 {
     if (value.size == 0)
@@ -144,7 +145,7 @@ static void put_number(struct emit *emit, const char *key, uint64_t value)
     end_attribute(emit);
 }
 
-/* Names of methods that nobody knows are the client's to choose, and so without a bound. */
+/* Unknown methods share one name, because a client could otherwise create any number. */
 static struct slice method_of(const struct exchange *exchange)
 {
     return exchange->method == HTTP_METHOD_OTHER
@@ -174,7 +175,7 @@ static void put_server(struct emit *emit, const struct exchange *exchange,
                has_port ? port : exchange->downstream->peer->listener->port);
 }
 
-/* Of the request, into the arena. */
+/* Formats the request's attributes into the arena. */
 static void tell_request(struct exchange *exchange, const struct http_message *message)
 {
     const struct downstream *downstream = exchange->downstream;
@@ -300,7 +301,7 @@ void tracing_begin(struct exchange *exchange, const struct http_message *message
         trace_id_write(rng_next(&worker->rng), trace->context.trace);
         trace_id_write(rng_next(&worker->rng), trace->context.trace + TRACE_SPAN_SIZE);
         trace->chance = trace_context_chance(&trace->context);
-    } else if (!trace->is_settled) { /* a stranger chose the id, too */
+    } else if (!trace->is_settled) { /* an untrusted client also chose the ID */
         trace->chance = rng_next(&worker->rng) >> 8;
     }
     trace_id_write(rng_next(&worker->rng), trace->context.span);
@@ -357,17 +358,17 @@ struct attempt_span tracing_attempt(struct exchange *exchange)
 
 void tracing_tell(struct exchange *exchange, const struct attempt_span *span)
 {
-    /* A policy may have another word on it. */
+    /* A policy may set or remove the header. */
     if (span->id == 0 || header_rewrite_is_changed(exchange, SLICE("traceparent"), true))
         return;
-    /* No value can hold the end of a line, so what is found is the header. */
+    /* A value cannot contain a line break, so a match is always the header. */
     size_t at = slice_find(exchange->head, SLICE(HEAD_MARK));
     if (at != SIZE_MAX)
         trace_id_write(span->id, (char *)(uintptr_t)exchange->head.data + at +
                                      sizeof HEAD_MARK - 1 + TRACE_PARENT_SPAN_AT);
 }
 
-/* Where it went to, without the query: that may hold what is not to be told. */
+/* Writes the attempt's URL without the query, which may contain secrets. */
 static void put_url(struct emit *emit, const struct exchange *exchange,
                     const struct target_service *service,
                     const struct target_endpoint *endpoint)

@@ -1,11 +1,13 @@
-/* Traces: which one a call belongs to, and its spans: one for the exchange, and one for
- * each attempt at an upstream, retries and hedges too.
+/* Distributed tracing: the trace of a request, with one span for the exchange and one for
+ * each upstream attempt, including retries and hedges.
  *
- * The context of W3C goes in and out with every call once the Cluster names a collector
- * (`telemetry.otlp`). Whether spans are told is decided when the head is there: by who
- * called if it says so, else by the trace's id. Without a collector all of it costs a
- * comparison. Spans are JSON as OTLP has it, by OpenTelemetry's conventions; they go into a
- * ring and are lost, and counted, when that is full. The worker's thread. */
+ * Once the Cluster names a collector (`telemetry.otlp`), W3C Trace Context is read from
+ * and sent with every request. Sampling is decided when the head arrives: by the client's
+ * traceparent if that is honoured, and otherwise by the trace ID. Without a collector,
+ * tracing costs one comparison.
+ *
+ * Spans are OTLP JSON and follow OpenTelemetry's semantic conventions. They go into a ring
+ * buffer, and are dropped and counted when it is full. The worker's thread only. */
 #ifndef GW_NODE_PROXY_EXCHANGE_TRACING_H
 #define GW_NODE_PROXY_EXCHANGE_TRACING_H
 
@@ -13,44 +15,44 @@
 #include "node/proxy/exchange/exchange.h"
 #include "node/proxy/worker/worker_metrics.h"
 
-/* Strangers who may have all that they ask for traced, per second and node. Beyond that the
- * sample decides for them as for anybody. */
+/* How many requests from untrusted clients may force sampling, per second and node. Beyond
+ * that, the sample rate applies to them as to any request. */
 #define TRACING_WISHES 1000u
 
 struct trace {
     struct trace_context context; /* its span is the exchange's own */
     char parent[TRACE_SPAN_SIZE];
-    bool has_parent;    /* else the trace begins here */
-    bool is_settled;    /* who called has decided */
-    bool is_sampled;    /* its spans are told */
+    bool has_parent;    /* false: the trace begins here */
+    bool is_settled;    /* the client's flag decided sampling */
+    bool is_sampled;    /* its spans are exported */
     uint8_t attempts;   /* so far */
-    uint64_t chance;    /* what a share is compared with */
-    uint64_t wall_us;   /* what is to be added to the monotonic time */
-    struct slice state; /* tracestate, as it came */
+    uint64_t chance;    /* compared with the sample rate */
+    uint64_t wall_us;   /* wall clock minus monotonic clock */
+    struct slice state; /* tracestate, as received */
     struct slice asked; /* attributes of the request; empty: not written yet */
 };
 
 void tracing_start(struct worker *worker, struct metrics *metrics);
 void tracing_stop(struct worker *worker);
-/* Once a second: strangers have their wishes again. */
+/* Refills the allowance of TRACING_WISHES. Called once a second. */
 void tracing_sweep(struct worker *worker);
 
-/* The head has come. */
+/* Called when the request head has arrived. */
 void tracing_begin(struct exchange *exchange, const struct http_message *message);
-/* Its route is known, which may have a sample of its own. */
+/* Called after routing, because a route may have its own sample rate. */
 void tracing_routed(struct exchange *exchange, const struct http_message *message);
-/* The exchange is over. */
+/* Writes the exchange's span. */
 void tracing_end(struct exchange *exchange);
 
-/* An attempt begins; id 0: nobody is told of it. */
+/* Begins the span of an attempt. Its id is 0 if the request is not sampled. */
 struct attempt_span tracing_attempt(struct exchange *exchange);
-/* Makes it the parent of what the upstream does: before its head is sent. */
+/* Writes the span's id into traceparent in the upstream head. Call it before sending. */
 void tracing_tell(struct exchange *exchange, const struct attempt_span *span);
 struct attempt_end {
     uint32_t endpoint_index;
     uint64_t begun_us;
     enum outcome outcome;
-    unsigned status; /* 0: there was no answer */
+    unsigned status; /* 0: there was no response */
 };
 void tracing_attempt_end(struct exchange *exchange, const struct attempt_span *span,
                          const struct attempt_end *end);

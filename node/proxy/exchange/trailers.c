@@ -1,11 +1,12 @@
-/* Lines are collected in one block. Once all are there, those that may pass are written
- * anew after the last chunk, with trimmed values. The lines of a response may be malformed
- * (chunked_init_response); such a field is omitted.
+/* Trailer lines are collected in one block. Once all have arrived, those that may pass are
+ * rewritten after the last chunk, with trimmed values. The lines of a response may be
+ * malformed (chunked_init_response); such a field is omitted.
  *
  * A recipient may merge trailers into the headers, after all checks have run. So fields
- * that the gateway interprets (routing, credentials, caching) are dropped from requests and
- * from responses to HTTP/1.1 clients. HTTP/2 clients keep trailers apart, and gRPC metadata
- * may have any name. Fields that the configuration sets or removes are always dropped. */
+ * that the gateway interprets (routing, credentials, caching) are dropped from requests
+ * and from responses to HTTP/1.1 clients. HTTP/2 clients keep trailers apart, and gRPC
+ * metadata may have any name. Fields that the configuration sets or removes are always
+ * dropped. */
 #include "node/proxy/exchange/trailers.h"
 
 #include "http/fields.h"

@@ -5,10 +5,10 @@
 
 #include "node/proxy/exchange/exchange.h"
 
-/* A piece of the trailer lines, as the decoder gives it. False: no memory. */
+/* Appends a piece of the trailer lines from the decoder. False: out of memory. */
 bool trailers_add(struct exchange *exchange, struct block **kept, struct slice piece);
-/* The end of a chunked body: the last chunk, the trailers that may go on, the
- * empty line. Valid until *kept is given back or added to. */
+/* Returns the end of a chunked body: the last chunk, the trailers that may be forwarded,
+ * and the empty line. It is valid until *kept is released or appended to. */
 struct slice trailers_end(struct exchange *exchange, struct block **kept, bool is_request);
 /* The value of a field, before or after trailers_end; empty if it is absent. `kept` may be
  * NULL. */

@@ -1,6 +1,6 @@
-/* One attempt after another: each takes or opens an upstream, sends the request, and
- * is booked with what became of it. What comes back is response.c's; whether to try
- * again, retry.c's. */
+/* Upstream attempts. Each one takes or opens a connection, sends the request and records
+ * its outcome. response.c handles the response, and retry.c decides whether to try
+ * again. */
 #include "node/proxy/forward/attempt.h"
 
 #include "node/proxy/balancer/breaker_track.h"
@@ -113,7 +113,7 @@ void attempt_give_up(struct exchange *exchange)
 
 void attempt_done(struct exchange *exchange)
 {
-    /* A body that was not all sent leaves the connection in the middle of it. */
+    /* A connection on which the body was only partly sent cannot be reused. */
     bool keep =
         exchange->body_done && !exchange->upstream_broken && exchange->held.next == NULL;
     attempt_end(exchange, outcome_of_response(exchange), keep);
@@ -165,17 +165,17 @@ static void send_head(struct exchange *exchange)
     }
     exchange->try_due_ms = per_try_due_ms(exchange);
     if (result == CONN_SENT ||
-        !send_vec_is_whole(&send_vec)) /* else none of it may leave */
+        !send_vec_is_whole(&send_vec)) /* otherwise it may all be unsent */
         body_stream_sent(exchange);
     exchange_touch(exchange);
     exchange_rearm(exchange);
     if (result == CONN_SENT && body_stream_held(exchange) == BODY_STREAM_FAILED)
-        exchange->upstream_broken = true; /* its answer, or its end, may yet come */
+        exchange->upstream_broken = true; /* a response or a close may still arrive */
     if (!exchange->body_done && result == CONN_SENT)
         downstream_unblock(exchange->downstream);
 }
 
-/* A connection is on its way, or will be. */
+/* Waits for a connection that is being opened, or will be after the DNS lookup. */
 static void await_connection(struct exchange *exchange)
 {
     const struct target_service *target = exchange->service->target;
@@ -213,7 +213,7 @@ static struct pool_call call_of(const struct exchange *exchange)
                               .client = exchange->forwarded_client};
 }
 
-/* Others have taken all connections that the endpoint may have. */
+/* Other requests hold all connections that the endpoint's limit allows. */
 static void find_none(struct exchange *exchange)
 {
     attempt_cancel(exchange);
@@ -237,7 +237,8 @@ static void connect_to(struct exchange *exchange, const struct address *address)
     const uint64_t denied_total = exchange->worker->io.denied_total;
     const uint64_t failed_total = exchange->worker->io.failed_total;
     struct upstream *upstream = pool_connect(exchange->endpoint, address, &call);
-    /* This node's own want. As a failure it would let a flood of clients open breakers. */
+    /* This node is out of sockets. If that counted as an upstream failure, a flood of
+     * clients could open circuit breakers. */
     if (upstream == NULL && exchange->worker->io.denied_total != denied_total) {
         attempt_cancel(exchange);
         if (!hedge_take_over(exchange))
@@ -259,7 +260,7 @@ static void connect_to(struct exchange *exchange, const struct address *address)
     }
     use(exchange, upstream);
     exchange->was_reused = upstream->is_connected;
-    if (upstream->is_connected) /* another's connection, which has room */
+    if (upstream->is_connected) /* a shared connection with a free stream */
         send_head(exchange);
 }
 
@@ -311,9 +312,9 @@ void attempt_connected(struct exchange *exchange, struct upstream *upstream, boo
         send_head(exchange);
 }
 
-/* ---- choosing ---- */
+/* ---- choosing an endpoint ---- */
 
-/* Another worker may be quicker where all count together. */
+/* The limit is shared by all workers, so another one may take the last slot first. */
 static uint32_t enter_endpoint(struct exchange *exchange, uint64_t at_us)
 {
     uint32_t index;

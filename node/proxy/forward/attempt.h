@@ -1,6 +1,6 @@
-/* Attempts at upstreams: which endpoint, on which connection, what became of it,
- * and whether to try again. Called with an exchange that has its head written
- * and its service chosen. In any of these the exchange may end. */
+/* Upstream attempts: choosing an endpoint and a connection, sending the request, and
+ * recording the outcome. The exchange must have its upstream head written and its service
+ * chosen. It may be over when any of these functions returns. The worker's thread only. */
 #ifndef GW_NODE_PROXY_FORWARD_ATTEMPT_H
 #define GW_NODE_PROXY_FORWARD_ATTEMPT_H
 
@@ -10,23 +10,23 @@
 
 void attempt_start(struct exchange *exchange);
 
-/* There is a connection, or there will be none. */
+/* The connect has finished; `is_connected` is false if it failed. */
 void attempt_connected(struct exchange *exchange, struct upstream *upstream, bool is_there);
 
-/* All that there is of the request so far, to be sent. */
+/* Fills `send_vec` with the head and the first run of the buffered body. */
 void attempt_gather(struct exchange *exchange, struct send_vec *send_vec);
 
-/* Books what became of it and lets go of the connection. */
+/* Records the outcome and releases the connection, to the pool if `keep` is set. */
 void attempt_end(struct exchange *exchange, enum outcome outcome, bool keep);
-/* The attempt failed so: tries again if it may, else the exchange fails. */
+/* Ends a failed attempt. Retries if that is allowed, and otherwise fails the exchange. */
 void attempt_fail(struct exchange *exchange, enum outcome outcome);
-/* The deadline of the try, or of the pause before it, has passed. */
+/* The timeout of the attempt, or the wait before it, has expired. */
 void attempt_due(struct exchange *exchange);
-/* The answer came whole: the connection goes back, or is closed. */
+/* The response is complete. Returns the connection to the pool, or closes it. */
 void attempt_done(struct exchange *exchange);
-/* Gives up what is under way, if anything: no fault of the endpoint's. */
+/* Cancels the current attempt, if any. This does not count against the endpoint. */
 void attempt_cancel(struct exchange *exchange);
-/* Gives up what is under way because it took too long: the endpoint's fault. */
+/* Ends the current attempt, if any, as a timeout. This can count against the endpoint. */
 void attempt_give_up(struct exchange *exchange);
 
 #endif

@@ -1,6 +1,6 @@
-/* Bodies. Pieces of the read buffer are gathered into one write; nothing is
- * copied but what must wait: a request's body before there is a connection, or
- * kept for another try, and what a socket did not take (conn.c). */
+/* Streams request and response bodies. Pieces of the read buffer are gathered into one
+ * write. Only bytes that have to wait are copied: a request body that has no connection
+ * yet or is kept for a retry, and bytes that a socket did not accept (conn.c). */
 #include "node/proxy/forward/body_stream.h"
 
 #include "node/proxy/exchange/body_limit.h"
@@ -13,14 +13,14 @@
 
 /* ---- requests ---- */
 
-/* Whether there is something to take, be it the end of a stream's body. */
+/* Whether there is input to process. The end of a stream's body counts as input. */
 static bool has_input(const struct exchange *exchange, const struct slice *data)
 {
     return (data->size > 0 || exchange->body_ended) && !exchange->body_done;
 }
 
-/* One piece of the body off *data, which is all there is or not. Empty at the end of
- * the input or the body. */
+/* Takes one piece of the body from *data. `is_all`: *data is all the input that has
+ * arrived. The piece is empty at the end of the input or of the body. */
 static enum body_stream_result request_piece(struct exchange *exchange, struct slice *data,
                                              bool is_all, struct slice *ret_piece)
 {
@@ -108,7 +108,7 @@ void body_stream_gather_held(struct exchange *exchange, struct send_vec *send_ve
         send_vec->end = exchange->body_end;
 }
 
-/* What ends the body, ready once it is done. */
+/* Prepares the last chunk and the trailers, once the body is complete. */
 static void end_request(struct exchange *exchange)
 {
     if (exchange->body_done && exchange->upstream_framing == HTTP_FRAMING_CHUNKED &&
@@ -116,7 +116,7 @@ static void end_request(struct exchange *exchange)
         exchange->body_end = trailers_end(exchange, &exchange->body_trailers, true);
 }
 
-/* How many bytes of the body may be held, of `size` that are there. */
+/* How many more bytes of the body may be held, when `size` bytes have arrived. */
 static size_t room_to_hold(const struct exchange *exchange, size_t size)
 {
     if (exchange->is_buffering)
@@ -130,7 +130,7 @@ static enum body_stream_result hold_request(struct exchange *exchange, struct sl
 {
     while (has_input(exchange, data)) {
         const size_t room = room_to_hold(exchange, data->size);
-        if (room == 0 && data->size > 0) /* no upstream takes any of a buffered body */
+        if (room == 0 && data->size > 0) /* a buffered body never drains */
             return exchange->is_buffering ? BODY_STREAM_NO_MEMORY : BODY_STREAM_BLOCKED;
         struct slice input = slice_sub(*data, 0, room);
         size_t before = input.size;
@@ -160,8 +160,8 @@ void body_stream_sent(struct exchange *exchange)
         forget(exchange);
 }
 
-/* Keeps a copy of what is being sent, for another try, while it fits. More than the usual
- * is kept only while there is memory for everybody. */
+/* Keeps a copy of the bytes being sent, for a retry, while it fits. More than
+ * BODY_BUFFER_RUN_BYTES is kept only while the memory limit is not reached. */
 static void keep_copy(struct exchange *exchange, const struct send_vec *send_vec)
 {
     size_t size = exchange->held.size + send_vec->bytes;
@@ -230,7 +230,7 @@ static enum body_stream_result stream_request(struct exchange *exchange, struct 
     return BODY_STREAM_OK;
 }
 
-/* An answer came without the body: the rest of it counts, and is dropped. */
+/* The response does not need the body, so the rest of it is counted and discarded. */
 static enum body_stream_result discard_request(struct exchange *exchange,
                                                struct slice *data)
 {
@@ -297,7 +297,7 @@ bool body_stream_hold_rest(struct exchange *exchange, struct slice data)
     return upstream_send(exchange->upstream, &send_vec) != CONN_FAILED;
 }
 
-/* ---- answers ---- */
+/* ---- responses ---- */
 
 enum body_stream_result body_stream_answer_piece(struct exchange *exchange,
                                                  struct slice *data,
@@ -333,7 +333,7 @@ enum body_stream_result body_stream_answer(struct exchange *exchange, struct sli
         struct send_vec send_vec;
         send_vec_init(&send_vec, head, is_chunked);
         head.size = 0;
-        /* The first turn counts without data too: a body of nothing is done. */
+        /* Runs once even without data, so that an empty body completes. */
         do {
             struct slice piece;
             if (body_stream_answer_piece(exchange, data, &piece) != BODY_STREAM_OK)

@@ -1,33 +1,36 @@
-/* Bodies, both ways, with back-pressure: a direction has one read in flight at
- * most; when a socket does not take all of it, its source is not read until it did.
+/* Streams bodies in both directions, with backpressure. A direction has at most one read
+ * in flight. If a socket does not accept all of it, the source is not read until it has.
  *
- * Framing is taken off and put on anew: chunks of one read leave as one chunk,
- * trailers are dropped, and what the other side sees was counted here. */
+ * Framing is decoded and encoded again, so the receiver sees only sizes that the gateway
+ * counted. The chunks of one read are sent as one chunk, and trailers are filtered by
+ * exchange/trailers.h. The worker's thread only. */
 #ifndef GW_NODE_PROXY_FORWARD_BODY_STREAM_H
 #define GW_NODE_PROXY_FORWARD_BODY_STREAM_H
 
 #include "node/proxy/exchange/exchange.h"
 
-/* Bytes of the request's body from *data, into `held` or to the upstream. */
+/* Moves request body bytes from *data into `held`, or to the upstream. */
 enum body_stream_result body_stream_request(struct exchange *exchange, struct slice *data);
 /* Holds all of `data`, from an HTTP/2 stream that closes in PHASE_UPLOAD, for
  * body_stream_held. False: the body cannot be completed. */
 bool body_stream_hold_rest(struct exchange *exchange, struct slice data);
-/* The next run of what is held, and the end where it is the last of the body. */
+/* Adds the next run of held bytes to `send_vec`, and the body's end if it is the last. */
 void body_stream_gather_held(struct exchange *exchange, struct send_vec *send_vec);
-/* Sends on what is held. BLOCKED: until the upstream has drained. */
+/* Sends the held bytes. BLOCKED: the upstream's write queue has to drain first. */
 enum body_stream_result body_stream_held(struct exchange *exchange);
-/* What was held has left: it is dropped, unless it is kept for another try. */
+/* The held bytes have been sent. Frees them, unless they are kept for a retry. */
 void body_stream_sent(struct exchange *exchange);
-/* Bytes of the answer's body, behind `head` (may be empty), to the client.
- * *data keeps what follows the body. BLOCKED: all is taken, the client's flow queues. */
+/* Sends `head`, which may be empty, and response body bytes to the client. *data keeps
+ * what follows the body. BLOCKED: all input was taken, but some is queued for the
+ * client. */
 enum body_stream_result body_stream_answer(struct exchange *exchange, struct slice head,
                                            struct slice *data);
-/* One piece of the answer's body off *data; empty at the end of the input or the body. */
+/* Takes one piece of the response body from *data. The piece is empty at the end of the
+ * input or of the body. */
 enum body_stream_result body_stream_answer_piece(struct exchange *exchange,
                                                  struct slice *data,
                                                  struct slice *ret_piece);
-/* The upstream's end was the body's: says so to the client. */
+/* The upstream's close has ended the body. Sends the end of the body to the client. */
 enum body_stream_result body_stream_answer_end(struct exchange *exchange);
 
 #endif

@@ -33,7 +33,7 @@ static bool refuse(struct exchange *exchange, struct health_slot *slot, enum rea
 
     exchange->verdict = health_slot_verdict(slot);
     exchange->reason_detail = words[health_slot_by(slot)];
-    /* An operator who keeps calls away means all that come to this region. */
+    /* A breaker that an operator opened applies to all requests that reach this region. */
     if (reason == REASON_BREAKER_OPEN && health_slot_by(slot) != HEALTH_STATE_BY_OPERATOR) {
         enum peer_relay_out relay_out = peer_relay_out_take(exchange);
         if (relay_out == PEER_RELAY_OUT_TAKEN)
@@ -47,16 +47,16 @@ static bool refuse(struct exchange *exchange, struct health_slot *slot, enum rea
         return true;
     exchange->retry_after_s =
         health_slot_retry_after_s(slot, core_now_ms(exchange->worker));
-    /* Of an attempt before, its own failure says more. */
+    /* If an earlier attempt failed, its reason is more informative. */
     exchange_fail(exchange,
                   exchange->reason != REASON_NONE ? (enum reason)exchange->reason : reason);
     return false;
 }
 
-/* A ramp refuses nothing. A request beyond its share goes through another region if it can,
- * and is served here otherwise; ramp.c bounds the concurrency. Only while the upstream may
- * still be down does the route's fallback count as another place. Returns false if the
- * request is refused or diverted. */
+/* A ramp rejects nothing. A request beyond its share goes through another region if it
+ * can, and is served here otherwise; ramp.c bounds the concurrency. The route's fallback
+ * is an alternative only while the upstream may still be down. Returns false if the
+ * request is rejected or diverted. */
 static bool admit(struct exchange *exchange, struct health_slot *slot, uint64_t *ret_trial)
 {
     const struct health_state_call call = breaker_track_call(exchange);
@@ -77,7 +77,7 @@ bool breaker_check_decide(struct exchange *exchange)
 
     if (health_slot_is_panic(target->health_state) && target->panic == PANIC_NONE)
         return refuse(exchange, target->health_state, REASON_PANIC_NONE);
-    /* Who was let through before does not draw again. */
+    /* A retry was already admitted, and is not sampled again. */
     bool is_repeated = exchange->retries > 0 && !exchange->is_fallback &&
                        health_slot_share(target->health_state) > 0;
     if (!is_repeated && !admit(exchange, target->health_state, &exchange->trial))

@@ -1,6 +1,7 @@
-/* A place that is given back goes to the first in line at once, but that one's
- * attempt starts later in the same turn of the loop: an exchange that ends is no
- * place to start another in, and a line of failures would be a deep stack. */
+/* Bulkhead admission and queueing. A released slot goes to the first waiting request at
+ * once, but that request's attempt starts later in the same loop iteration. Starting it
+ * from inside an exchange that is ending would be unsafe, and a series of failures would
+ * recurse deeply. */
 #include "node/proxy/forward/bulkhead_queue.h"
 
 #include "base/time.h"
@@ -85,7 +86,7 @@ static struct bulkhead_limits limits_of_service(const struct worker_config_servi
     return limits;
 }
 
-/* The limits of the next gate that the exchange has to pass. */
+/* The limits of the next bulkhead that the exchange has to pass. */
 static struct bulkhead_limits limits_of(const struct exchange *exchange,
                                         enum limit_kind *ret_kind)
 {
@@ -112,7 +113,7 @@ static bool is_stream(const struct exchange *exchange)
     return exchange->is_raw || exchange->is_grpc || exchange->accepts_events;
 }
 
-/* Until when it may wait, so that there is time left for an answer; 0: not at all. */
+/* The latest end of the wait that leaves time for a response; 0: it cannot wait. */
 static uint64_t latest_ms(const struct exchange *exchange, uint32_t wait_ms)
 {
     uint64_t now_ms = core_now_ms(exchange->worker);
@@ -139,7 +140,7 @@ static void stand_in_line(struct exchange *exchange, struct bulkhead_state *gate
 
 static void advance(struct worker *worker, struct bulkhead_state *gate);
 
-/* A request that goes first looks again and again whether it may preempt another. */
+/* A request that goes first polls for whether it may preempt another. */
 static void keep_waiting(struct exchange *exchange, struct bulkhead_state *gate)
 {
     struct fair_share *share = &gate->node->share;
@@ -158,7 +159,7 @@ static void keep_waiting(struct exchange *exchange, struct bulkhead_state *gate)
         return;
     }
     fair_share_ask(exchange, share);
-    advance(exchange->worker, gate); /* an adaptive limit may now have room */
+    advance(exchange->worker, gate); /* an adaptive limit may now have capacity */
 }
 
 static void queue(struct exchange *exchange, struct bulkhead_state *gate, uint32_t wait_ms)
@@ -186,7 +187,7 @@ static void dequeue(struct exchange *exchange, struct bulkhead_state *gate)
     exchange->waits_at = NULL;
 }
 
-/* Reports the limit of the gate that the exchange did not pass. */
+/* Reports the limit of the bulkhead that the exchange did not pass. */
 static enum limit_kind report(const struct exchange *exchange)
 {
     enum limit_kind kind;
@@ -223,8 +224,9 @@ static struct exchange *last_waiting(const struct bulkhead_state *gate)
                : container_of(gate->waiting.prev, struct exchange, in_queue);
 }
 
-/* If the queue is full, a less important request is rejected to make room. If that request
- * waits on another worker, the queue is too long until that worker has run evict(). */
+/* If the queue is full, a less important request is rejected to make space. If that
+ * request waits on another worker, the queue is too long until that worker has run
+ * evict(). */
 static enum bulkhead_result ask_gate(struct exchange *exchange, struct bulkhead_state *gate,
                                      struct bulkhead_limits limits)
 {
@@ -286,7 +288,7 @@ static void evict(struct bulkhead_state *gate, struct list_link *evicted)
     }
 }
 
-/* `gate` is NULL if there is no limit. */
+/* `bulkhead` is NULL if there is no limit. */
 static void pass(struct exchange *exchange, struct bulkhead_state *gate)
 {
     if (gate != NULL && exchange->gate_count == 1 &&
@@ -393,7 +395,7 @@ static void advance(struct worker *worker, struct bulkhead_state *gate)
         dequeue(next, gate);
         pass(next, gate);
         next->try_due_ms = UINT64_MAX;
-        /* The breaker may have changed since. A trial would be lost by asking again. */
+        /* The breaker may have changed since, but a second check would lose a trial. */
         next->is_admitted = breaker_track_is_trial(next);
         list_append(&worker->queues.ready, &next->in_queue);
     }
@@ -477,7 +479,7 @@ void bulkhead_queue_response_streams(struct exchange *exchange)
 void bulkhead_queue_leave_service(struct exchange *exchange)
 {
     fair_share_withdraw(exchange);
-    fair_share_give(exchange, 1); /* at an endpoint, it is counted without a gate */
+    fair_share_give(exchange, 1); /* at an endpoint, it is counted without a bulkhead */
     while (exchange->gate_count > 1)
         give_last(exchange);
 }
@@ -572,7 +574,7 @@ void bulkhead_queue_run(struct worker *worker)
             advance(worker, gate);
             evict(gate, &evicted);
         }
-        /* Only now: the end of an exchange may free a gate. */
+        /* Not during the walk, because the end of an exchange may free a bulkhead. */
         while ((link = list_take_first(&evicted)) != NULL)
             reject(container_of(link, struct exchange, in_queue));
         filter_wake_all(worker);

@@ -22,29 +22,30 @@ struct exchange;
 struct worker_config_service;
 struct worker;
 
-/* Starts the first attempt, now or once there is a place. The exchange may end. */
+/* Starts the first attempt, now or once a slot is free. The exchange may end. */
 void bulkhead_queue_enter(struct exchange *exchange);
 /* The timer of a queued exchange has fired. The exchange may end. */
 void bulkhead_queue_due(struct exchange *exchange);
-/* It is refused: no place may be its any more, though its answer may wait for its client.
- */
+/* Removes a rejected request from its queue, so that it gets no slot while its response
+ * waits for the client. */
 void bulkhead_queue_stand_down(struct exchange *exchange);
-/* The exchange is over: gives its places back, or leaves the line. Those who may go on
- * then do so with bulkhead_queue_run, not in here. */
+/* The exchange is over: releases its slots, or leaves the queue. Requests that get these
+ * slots continue in bulkhead_queue_run(), not in this function. */
 void bulkhead_queue_leave(struct exchange *exchange);
-/* Gives back the service's alone: another one takes its place. */
+/* Releases only the service's slot, for example when the request changes service. */
 void bulkhead_queue_leave_service(struct exchange *exchange);
 /* The response is being relayed and is not complete: releases the slot of a default
  * bulkhead. */
 void bulkhead_queue_response_streams(struct exchange *exchange);
-/* A place of the service's for what is no exchange and does not wait: false when there
- * is none; *ret_gate is to be given back, NULL where there is no limit. */
+/* Takes a slot of the service without waiting, for a request that has no exchange. Returns
+ * false if none is free. Release the result with bulkhead_queue_give(); it is NULL if
+ * there is no limit. */
 bool bulkhead_queue_try(struct worker *worker, const struct worker_config_service *service,
                         struct bulkhead_state **ret_gate);
 void bulkhead_queue_give(struct worker *worker, struct bulkhead_state *gate);
 /* How many requests to the service may be in flight on the node; 0: unlimited. */
 uint32_t bulkhead_queue_limit(const struct worker_config_service *service);
-/* A call to the service took so long, or was given up after that. */
+/* Records the latency of a request to the service, or the time until it timed out. */
 void bulkhead_queue_took(struct exchange *exchange, uint64_t took_us, uint64_t now_us);
 /* Reports that the route's limit (index 0) or the service's (1) was reached. */
 void bulkhead_queue_report_slot(const struct exchange *exchange, unsigned index);
@@ -52,10 +53,11 @@ void bulkhead_queue_report_slot(const struct exchange *exchange, unsigned index)
 bool bulkhead_queue_yields_endpoint(struct exchange *exchange);
 /* The exchange has got a connection within the endpoints' limits. */
 void bulkhead_queue_has_endpoint(struct exchange *exchange);
-/* All endpoints are at their limits. If another client holds most of their slots, waits for
- * a preemption and then calls attempt_start with so many of `tried`. False: it does not. */
+/* All endpoints are at their limits. If another client holds most of their slots, waits
+ * for a preemption and then calls attempt_start() with the first `tried_count` entries of
+ * `tried`. Returns false if the request does not wait. */
 bool bulkhead_queue_wait_endpoint(struct exchange *exchange, uint32_t tried_count);
-/* Once per turn of the loop. */
+/* Resumes the requests that got a slot. Called once per loop iteration. */
 void bulkhead_queue_run(struct worker *worker);
 
 #endif

@@ -12,7 +12,7 @@
  * request must not be rejected because it reaches another worker in that moment. */
 #define GRACE_MS 50u
 
-/* Whether an attempt has a chance by now. */
+/* Whether any endpoint now has a connection for the request. */
 static bool may_go_on(const struct exchange *exchange)
 {
     const struct worker_config_service *service = exchange->service;

@@ -65,7 +65,7 @@ static bool expand_changes(struct filter_ctx *ctx)
         to->value = template_expand(from->value, vars, &exchange->arena);
         if (to->value.data == NULL)
             return false;
-        /* The template may have given back a piece of the read buffer. */
+        /* The template may have returned a slice of the read buffer. */
         to->value = arena_copy(&exchange->arena, to->value);
         if (to->value.data == NULL)
             to->value = SLICE("");
@@ -74,7 +74,7 @@ static bool expand_changes(struct filter_ctx *ctx)
     return !has_filters || filter_chain_add_headers(ctx);
 }
 
-/* The body's framing and limit. */
+/* Sets the body's framing and limit. Returns false if the body is over the limit. */
 static bool begin_body(struct exchange *exchange, const struct http_message *message)
 {
     const struct runtime_config_listener *config =
@@ -104,7 +104,7 @@ static bool begin_body(struct exchange *exchange, const struct http_message *mes
     return fits;
 }
 
-/* The gateway answers by itself: what is there of the body is passed over. */
+/* Rejects the request with a local reply, and discards the body received so far. */
 static void refuse(struct exchange *exchange, enum reason reason, uint32_t allowed,
                    struct slice *rest)
 {
@@ -114,9 +114,10 @@ static void refuse(struct exchange *exchange, enum reason reason, uint32_t allow
     local_reply_problem(exchange, reason, allowed);
 }
 
-/* RFC 9110 §7.4: a request for a name that the connection was not made for. Who asked
- * for the name itself is served, whatever certificate that got him, as the Listener
- * says; so is who asked for none. A proxy that is believed says Host for others. */
+/* RFC 9110 §7.4: whether the request is for a host that the connection was not made for. A
+ * request whose host equals the SNI is served, whichever certificate the Listener chose
+ * for it. So is a request on a connection without SNI, and one from a trusted proxy, which
+ * sends the Host of its own clients. */
 static bool is_misdirected(const struct exchange *exchange, struct slice host)
 {
     const struct peer *peer = exchange->downstream->peer;
@@ -158,7 +159,7 @@ static enum reason bad_request(struct exchange *exchange, struct slice cause)
     return REASON_BAD_REQUEST;
 }
 
-/* REASON_NONE: it is there. */
+/* Writes the head for the upstream. Returns REASON_NONE on success. */
 static enum reason write_head(struct exchange *exchange, const struct http_message *message,
                               struct template_vars *vars)
 {
@@ -234,8 +235,8 @@ static void proxy(struct filter_ctx *ctx, struct slice *rest)
         refuse(exchange, REASON_OVERLOADED, 0, rest);
         return;
     }
-    /* It is the upstream that says 100, or answers at once (RFC 9110 §10.1.1). A client
-     * that has begun to send waits for nothing. */
+    /* The upstream sends 100 Continue, or a final response at once (RFC 9110 §10.1.1). A
+     * client that has begun to send the body is not waiting for either. */
     exchange->expects = message->expect_continue && !exchange->body_done && rest->size == 0;
     exchange->is_body_unwanted = false;
     const bool buffers = request_buffer_is_wanted(exchange);
@@ -245,7 +246,7 @@ static void proxy(struct filter_ctx *ctx, struct slice *rest)
             return;
     }
     exchange->upgrade = tunnel_wanted(exchange, message);
-    /* Without its status a call of gRPC fails, whatever its library forgot to say. */
+    /* A gRPC call fails without its status trailer, even if the client omitted TE. */
     exchange->wants_trailers =
         (message->te_trailers && message->te_listed) || exchange->is_grpc;
     start_timeouts(exchange, message);
@@ -264,7 +265,7 @@ static void proxy(struct filter_ctx *ctx, struct slice *rest)
     retry_read_request(exchange, message);
     exchange->is_repeatable = retry_plan_has_method(
         &plan->retry, (enum http_method)exchange->method, message->method_name);
-    /* HTTP/2 may tell that a request was not processed: then any method is repeated. */
+    /* HTTP/2 may report that a request was not processed; then any method is retried. */
     exchange->keep_held = target->protocol != SERVICE_HTTP_1_1 ||
                           http_method_is_idempotent((enum http_method)exchange->method) ||
                           exchange->is_repeatable;
@@ -287,8 +288,8 @@ static void proxy(struct filter_ctx *ctx, struct slice *rest)
     exchange_dispatch(exchange);
 }
 
-/* "OPTIONS *" asks the server that it reaches; OPTIONS and TRACE may say how far
- * they go (RFC 9110 §7.6.2, §9.3.7). */
+/* Whether the gateway is the final recipient: for "OPTIONS *", and for OPTIONS and TRACE
+ * with Max-Forwards: 0 (RFC 9110 §7.6.2, §9.3.7). */
 static bool goes_no_further(struct exchange *exchange, const struct http_message *message)
 {
     uint64_t left;
@@ -306,7 +307,7 @@ static bool goes_no_further(struct exchange *exchange, const struct http_message
 static void answer_here(struct exchange *exchange, struct slice *rest)
 {
     uint32_t allowed = ~(1u << HTTP_METHOD_CONNECT | 1u << HTTP_METHOD_TRACE);
-    if (exchange->method == HTTP_METHOD_TRACE) { /* a reflection serves attackers only */
+    if (exchange->method == HTTP_METHOD_TRACE) { /* an echo could leak credentials */
         refuse(exchange, REASON_METHOD_NOT_ALLOWED, allowed, rest);
         return;
     }
@@ -544,7 +545,7 @@ void exchange_begin(struct downstream *downstream, const struct http_message *me
 
     access_begin(exchange, message);
     tracing_begin(exchange, message);
-    if (!exchange->is_guest) /* what another gateway says of who calls is so */
+    if (!exchange->is_guest) /* another gateway's identity headers are trusted */
         message = identity_headers_cleanse(exchange, message);
     if (message != NULL && message->host.size == 0)
         message = public_url_add_host(exchange, message);

@@ -1,4 +1,5 @@
-/* What exchange_lifecycle.c, exchange_begin.c and upload.c share. */
+/* Functions shared by exchange_lifecycle.c, exchange_begin.c and upload.c. The worker's
+ * thread only. */
 #ifndef GW_NODE_PROXY_FORWARD_EXCHANGE_INTERNAL_H
 #define GW_NODE_PROXY_FORWARD_EXCHANGE_INTERNAL_H
 
@@ -9,7 +10,7 @@
 struct exchange *exchange_take(struct downstream *downstream);
 /* Releases all that it holds. The client may then begin another exchange. */
 void exchange_release(struct exchange *exchange);
-/* The part of that which a request does not need in order to discard its body. */
+/* Releases only what the request does not need in order to discard its body. */
 void exchange_release_slots(struct exchange *exchange);
 /* Writes metrics and the access log. Only the first call counts. */
 void exchange_account(struct exchange *exchange);

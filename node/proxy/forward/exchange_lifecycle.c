@@ -42,7 +42,7 @@ struct exchange *exchange_take(struct downstream *downstream)
         deadline_init(&exchange->deadline, &worker->loop, exchange_time_due);
         exchange->deadline.postpone = exchange_time_postpone;
     }
-    /* The arena keeps its memory, and the deadline may still stand on the wheel. */
+    /* The arena keeps its memory, and the deadline may still be on the timer wheel. */
     size_t kept = offsetof(struct exchange, phase);
     memset((char *)exchange + kept, 0, sizeof *exchange - kept);
     exchange->worker = worker;
@@ -112,7 +112,8 @@ void exchange_free_all(struct worker *worker)
 
 /* ---- the end ---- */
 
-/* Of a client: his address was noted when the call was routed (ban.c). */
+/* Records the request in the route's statistics. The client's address was set by the ban
+ * filter. */
 static void feel_route_stat(const struct exchange *exchange, uint64_t took_us)
 {
     const struct plan *plan = exchange->plan;
@@ -353,7 +354,7 @@ void exchange_body(struct exchange *exchange, struct slice *data)
     case BODY_STREAM_BAD:
         break;
     }
-    /* The body cannot be read on, so the connection ends with the answer. */
+    /* The rest of the body cannot be read, so the connection closes after the response. */
     exchange->downstream->wants_close = true;
     attempt_cancel(exchange);
     exchange_fail(exchange, reason);

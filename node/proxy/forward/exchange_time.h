@@ -1,6 +1,6 @@
 /* The timeouts of an exchange (docs/guides/timeouts.md): the total deadline, the current
  * attempt, the next hedge, and a lack of progress. One timer serves them all;
- * exchange_rearm (exchange.h) sets it. The worker's thread only. */
+ * exchange_rearm() in exchange_lifecycle.h sets it. The worker's thread only. */
 #ifndef GW_NODE_PROXY_FORWARD_EXCHANGE_TIME_H
 #define GW_NODE_PROXY_FORWARD_EXCHANGE_TIME_H
 

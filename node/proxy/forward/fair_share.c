@@ -34,7 +34,7 @@ static uint64_t identify(const struct exchange *exchange)
     if (is_proxy && exchange->forwarded_client == 0)
         return MANY_CLIENTS;
     if (exchange->client >> 56 ==
-        6) /* an IPv6 client has a whole network (breaker_check.c) */
+        6) /* an IPv6 client has a whole network (breaker_track.c) */
         return exchange->client;
     return is_proxy ? exchange->forwarded_client : hash_keyed(peer_ip(peer));
 }
@@ -165,7 +165,7 @@ static bool is_uploading(const struct exchange *exchange)
     return !exchange->body_done && !exchange->answer_started && !exchange->is_grpc;
 }
 
-/* UINT32_MAX: never. That is so for a TCP connection, whose state is not known, and for an
+/* UINT32_MAX: never. That applies to a TCP connection, whose state is not known, and to an
  * upload that a response has already acknowledged. */
 static uint32_t least_age_ms(const struct exchange *exchange)
 {

@@ -1,5 +1,6 @@
-/* The other service is called as if the route had named it, with its own budget,
- * bulkhead and endpoints. Its key for hash is not: the request's head is gone. */
+/* Route fallback. The fallback service is used as if the route had named it, with its own
+ * retry budget, bulkhead and endpoints. Its hash key is not computed, because the request
+ * head is no longer available. */
 #include "node/proxy/forward/fallback.h"
 
 #include "node/proxy/balancer/breaker_track.h"
@@ -28,7 +29,7 @@ bool fallback_prepare(struct exchange *exchange, const struct template_vars *var
             template_expand(respond->respond_headers[i].value, vars, &exchange->arena);
         if (value.data == NULL)
             return false;
-        /* The template may have given back a piece of the read buffer. */
+        /* The template may have returned a slice of the read buffer. */
         values[i] = arena_copy(&exchange->arena, value);
         if (values[i].data == NULL)
             values[i] = SLICE("");
@@ -60,7 +61,8 @@ bool fallback_take(struct exchange *exchange, enum reason reason)
     const struct plan_fallback *fallback = exchange->plan->fallback;
 
     if (fallback == NULL || exchange->is_fallback ||
-        (exchange->is_raw && fallback->service == NULL)) /* nobody there to read it */
+        (exchange->is_raw &&
+         fallback->service == NULL)) /* TCP cannot carry a fixed response */
         return false;
     const struct worker_config_service *first =
         exchange_is_relayed_out(exchange) ? exchange->relay_out_for : exchange->service;
@@ -68,7 +70,7 @@ bool fallback_take(struct exchange *exchange, enum reason reason)
         fallback->service == NULL
             ? NULL
             : worker_config_other(exchange->serving, first->target, fallback->service);
-    /* With no endpoint in the region, the first failure tells the client more. */
+    /* With no endpoint in the region, the first failure is more informative. */
     if (service != NULL && first->target->is_strictly_local &&
         service->target->balance_set.member_count == 0)
         return false;

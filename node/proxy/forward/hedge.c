@@ -1,6 +1,6 @@
-/* A further attempt has its own place beside the exchange's until it wins; then it moves
- * into the exchange as though it had always been there. The price of a hedge is one more
- * request for the endpoints, so it is off unless a policy says so, and has a budget. */
+/* Hedged requests. A hedge keeps its own state until it wins, and then becomes the
+ * exchange's current attempt. Each hedge is one more request for the endpoints, so hedging
+ * is off unless a policy enables it, and it has a budget. */
 #include "node/proxy/forward/hedge.h"
 
 #include "base/time.h"
@@ -23,7 +23,7 @@
 
 struct hedge {
     struct exchange *exchange;
-    struct hedge *next; /* begun later, or of the free ones */
+    struct hedge *next; /* the next younger hedge, or the next free one */
     struct endpoint *endpoint;
     struct upstream *upstream;
     uint32_t index; /* of the endpoint */
@@ -34,7 +34,7 @@ struct hedge {
     uint8_t interim_count;
 };
 
-/* ---- its end ---- */
+/* ---- ending a hedge ---- */
 
 static void release(struct hedge *hedge)
 {
@@ -85,7 +85,7 @@ void hedge_free_all(struct worker *worker)
     }
 }
 
-/* ---- its victory ---- */
+/* ---- becoming the current attempt ---- */
 
 static void take_over(struct hedge *hedge)
 {
@@ -135,7 +135,7 @@ static void count(struct exchange *exchange, enum hedge_result result)
     worker_metrics_hedge(&exchange->worker->counts, &live->counts, live->name, result);
 }
 
-/* ---- what its upstream says ---- */
+/* ---- upstream events ---- */
 
 static void send_all(struct hedge *hedge)
 {
@@ -176,7 +176,8 @@ static void on_trailers(struct upstream *upstream, struct slice lines)
 {
     struct exchange *exchange = ((struct hedge *)upstream->user)->exchange;
 
-    trailers_add(exchange, &exchange->answer_trailers, lines); /* or they are lost */
+    trailers_add(exchange, &exchange->answer_trailers,
+                 lines); /* dropped if out of memory */
 }
 
 static void drop_trailers(struct exchange *exchange)
@@ -226,7 +227,7 @@ static void on_received(struct upstream *upstream, struct slice data)
 static void on_ended(struct upstream *upstream, enum upstream_end how)
 {
     struct hedge *hedge = upstream->user;
-    /* A closed kept-alive connection or a refused stream is no failure of the endpoint. */
+    /* A closed kept-alive connection or a refused stream is not the endpoint's failure. */
     bool is_stale =
         how == UPSTREAM_UNPROCESSED || (hedge->was_reused && !upstream->has_answered);
 
@@ -239,7 +240,7 @@ static void on_drained(struct upstream *upstream, bool is_broken)
 {
     struct hedge *hedge = upstream->user;
 
-    hedge->is_broken |= is_broken; /* its answer may yet come */
+    hedge->is_broken |= is_broken; /* a response may still arrive */
 }
 
 static const struct upstream_events hedge_events = {.connected = on_connected,
@@ -249,7 +250,7 @@ static const struct upstream_events hedge_events = {.connected = on_connected,
                                                     .ended = on_ended,
                                                     .drained = on_drained};
 
-/* ---- its beginning ---- */
+/* ---- starting a hedge ---- */
 
 void hedge_arm(struct exchange *exchange)
 {
@@ -290,7 +291,7 @@ static struct hedge *hedge_new(struct exchange *exchange)
     return hedge;
 }
 
-/* Where to; NULL: no address is known. */
+/* Returns NULL if no address is known. */
 static const struct address *address_of(struct endpoint *endpoint, struct address *room)
 {
     if (endpoint->resolver == NULL)
@@ -314,7 +315,7 @@ static void begin(struct exchange *exchange, uint32_t index, uint64_t at_us, boo
     if (upstream == NULL) {
         if ((address = address_of(endpoint, &room)) == NULL ||
             (upstream = pool_connect(endpoint, address, &call)) == NULL) {
-            endpoint_live_drop(&endpoint->live); /* as though there were no other */
+            endpoint_live_drop(&endpoint->live); /* as if no other endpoint existed */
             return;
         }
     }
@@ -335,7 +336,7 @@ static void begin(struct exchange *exchange, uint32_t index, uint64_t at_us, boo
     hedge->was_reused = was_reused;
     hedge->is_resend = is_resend;
     count(exchange, HEDGE_SENT);
-    if (upstream->is_connected) /* else others wait for the same connection */
+    if (upstream->is_connected) /* otherwise sent by on_connected() */
         send_all(hedge);
 }
 

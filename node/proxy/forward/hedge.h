@@ -1,27 +1,29 @@
-/* A second attempt elsewhere, while the first waits for its answer: the first head of a
- * final answer wins, the others are given up, which is no fault of their endpoints'.
+/* Hedged requests: further attempts at other endpoints while the first one waits for its
+ * response. The first final response head wins. The other attempts are cancelled, which
+ * does not count against their endpoints.
  *
- * Up to `max` times per exchange, each `after` the attempt before began, for the methods of
- * `retry`, with all of the body at hand, while the service's budget lasts. If the first
- * attempt fails meanwhile, the next takes its place. What that says before its answer (1xx)
- * is dropped; if it fails, nothing has happened. The worker's thread only. */
+ * An exchange makes up to `max` hedges, each `after` the start of the previous attempt.
+ * The method must be one of `retry`, the whole body must be buffered, and the service must
+ * have budget left. If the current attempt fails, the oldest hedge replaces it. A hedge's
+ * 1xx responses are dropped, and its failure does not affect the exchange. The exchange
+ * owns its hedges. The worker's thread only. */
 #ifndef GW_NODE_PROXY_FORWARD_HEDGE_H
 #define GW_NODE_PROXY_FORWARD_HEDGE_H
 
 #include "node/proxy/exchange/exchange.h"
 
-/* An attempt begins: when there may be another one. */
+/* Schedules the first hedge. Called when an attempt begins. */
 void hedge_arm(struct exchange *exchange);
-/* The first attempt waits, and it is time. */
+/* Whether the current attempt is still waiting and the next hedge is due. */
 bool hedge_is_due(const struct exchange *exchange, uint64_t now_ms);
-/* The exchange goes on in any case. */
+/* Sends a hedge if possible. Never ends the exchange. */
 void hedge_start(struct exchange *exchange);
 /* Sends a request that is stuck at a hung endpoint to another one, without policy or
- * budget (hang.h). The exchange goes on in any case. */
+ * budget (hang.h). Never ends the exchange. */
 void hedge_resend(struct exchange *exchange, uint32_t index);
-/* After attempt_end: the next attempt becomes the exchange's. False: there is none. */
+/* After attempt_end(), makes the oldest hedge the current attempt. False: there is none. */
 bool hedge_take_over(struct exchange *exchange);
-/* Gives up all further attempts. */
+/* Cancels all hedges. */
 void hedge_cancel(struct exchange *exchange);
 void hedge_free_all(struct worker *worker);
 

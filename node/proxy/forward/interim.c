@@ -1,8 +1,7 @@
-/* 100 goes on only to a client that waits for it: others were told nothing by
- * asking nothing, and some take it for an answer. Hints (102, 103) are dropped
- * where the client is slow or speaks HTTP/1.0 (RFC 9110 §15.2). None of it counts
- * as the answer's beginning: the attempt may still be tried again, and a second
- * 100 is not sent. */
+/* Relays interim responses. 100 Continue goes only to a client that waits for it, because
+ * some other clients take it for the final response. Interim responses are dropped if the
+ * client is slow or uses HTTP/1.0 (RFC 9110 §15.2). They do not count as the start of the
+ * response: the attempt may still be retried, and a second 100 is not sent. */
 #include "node/proxy/forward/interim.h"
 
 #include "node/proxy/exchange/header_rewrite.h"

@@ -1,5 +1,5 @@
-/* Interim responses, 1xx other than 101: on to the client as they come. The
- * worker's thread only. */
+/* Relays interim responses (1xx other than 101) to the client as they arrive. The worker's
+ * thread only. */
 #ifndef GW_NODE_PROXY_FORWARD_INTERIM_H
 #define GW_NODE_PROXY_FORWARD_INTERIM_H
 
@@ -9,8 +9,8 @@
 
 enum interim_result {
     INTERIM_OK,
-    INTERIM_TOO_MANY, /* the upstream says nothing else */
-    INTERIM_GONE      /* so is the client, and the exchange with it */
+    INTERIM_TOO_MANY, /* the upstream sent more than INTERIM_MAX */
+    INTERIM_GONE      /* the client is gone, and the exchange is over */
 };
 
 enum interim_result interim_relay(struct exchange *exchange,

@@ -1,5 +1,5 @@
-/* The gateway's own answers: the head in the worker's head buffer, the body where it
- * is, sent in one write. */
+/* Local replies. The head is built in the worker's head buffer, and is sent in one write
+ * with the body, which is not copied. */
 #include "node/proxy/forward/local_reply.h"
 
 #include "http/field_lines.h"
@@ -42,9 +42,9 @@ static void write_allowed(struct h1_write *out, uint32_t allowed)
     h1_write_literal(out, "\r\n");
 }
 
-#define NO_LENGTH SIZE_MAX /* RFC 9110 §8.6: 204 has none, and 304 not that of its page */
+#define NO_LENGTH SIZE_MAX /* for 204 and 304 (RFC 9110 §8.6) */
 
-/* What all of them have, up to the body. */
+/* Writes the headers that all local replies have, and ends the head. */
 static void write_common(struct h1_write *out, const struct exchange *exchange,
                          size_t body_size)
 {
@@ -61,7 +61,7 @@ static void write_common(struct h1_write *out, const struct exchange *exchange,
     h1_write_end(out);
 }
 
-/* `keeps`: a name that stays as it is; empty: none. */
+/* Writes the route's header changes, except that of the header named `keeps`, if any. */
 static void write_changes(struct h1_write *out, const struct exchange *exchange,
                           struct slice keeps)
 {
@@ -80,7 +80,7 @@ static void write_reason(struct h1_write *out, const struct exchange *exchange)
                             reason_text((enum reason)exchange->reason)->word);
 }
 
-/* A body of no length known before is none of ours. */
+/* A local reply always has a known length, so it is never chunked. */
 static void send_answer(struct exchange *exchange, const struct h1_write *out,
                         struct slice body)
 {
@@ -143,8 +143,8 @@ bool local_reply_grpc_trailers(struct exchange *exchange, enum reason reason)
     return true;
 }
 
-/* A client of gRPC looks for grpc-status, in a head that is all there is
- * ("Trailers-Only"). What is counted and logged is the status it stands for. */
+/* A gRPC client expects grpc-status, here in a Trailers-Only response. Metrics and the log
+ * have the corresponding HTTP status. */
 static void local_reply_grpc(struct exchange *exchange, const struct reason_text *text)
 {
     struct worker *worker = exchange->worker;
@@ -157,7 +157,7 @@ static void local_reply_grpc(struct exchange *exchange, const struct reason_text
     h1_write_header(&out, SLICE("grpc-message"), text->detail); /* plain, without '%' */
     if (runtime_config_settings(exchange->serving->runtime)->reason_header)
         h1_write_header(&out, SLICE("gw-reason"), text->word);
-    if (exchange->is_guest) /* who relays the call takes it from there */
+    if (exchange->is_guest) /* the relaying gateway reads the reason here */
         h1_write_header(&out, SLICE("gw-relay"), text->word);
     h1_write_date(&out, &worker->date, core_wall_ms(worker));
     h1_write_header(&out, SLICE("x-request-id"), exchange->request_id);
@@ -259,8 +259,8 @@ void local_reply_problem(struct exchange *exchange, enum reason reason, uint32_t
     if (exchange->is_guest)
         h1_write_header(&out, SLICE("gw-relay"), text->word);
     size_t before = out.size;
-    write_changes(&out, exchange, SLICE("content-type")); /* the problem's own */
-    if (out.failed) { /* a header's value that cannot be sent */
+    write_changes(&out, exchange, SLICE("content-type")); /* keeps the problem's type */
+    if (out.failed) {                                     /* a header value is invalid */
         out.failed = false;
         out.size = before;
     }
@@ -387,8 +387,8 @@ void local_reply_overloaded(struct worker *worker, int fd, bool is_plain_http)
     h1_write_literal(&out, "connection: close\r\n\r\n");
     h1_write_bytes(&out, problem.data, problem.size);
     worker_metrics_reason(&worker->counts, worker->counts.unmatched, REASON_OVERLOADED);
-    /* Who does not hear it sees the close; a handshake for it would be the dearest part,
-     * and bytes that are no HTTP have no words for it. */
+    /* Best effort: a client that misses the response sees the close. A TLS handshake would
+     * cost too much here, and plain TCP has no error message. */
     ssize_t written = is_plain_http ? write(fd, out.data, out.size) : 0;
     (void)written;
     close(fd);

@@ -1,23 +1,25 @@
-/* Answers that the gateway makes itself: problems with their reason, and what
- * routes say by `respond` and `redirect`. */
+/* Responses that the gateway generates itself: problem documents, and those of routes with
+ * `respond` or `redirect`. The worker's thread only. */
 #ifndef GW_NODE_PROXY_FORWARD_LOCAL_REPLY_H
 #define GW_NODE_PROXY_FORWARD_LOCAL_REPLY_H
 
 #include "node/proxy/exchange/exchange.h"
 
-/* A problem document; `allowed`: bits of methods, for 405. Ends the exchange. */
+/* Sends a problem document and ends the exchange. `allowed` has the method bits for a
+ * 405. */
 void local_reply_problem(struct exchange *exchange, enum reason reason, uint32_t allowed);
-/* To OPTIONS that goes no further: 204 with the methods. Ends the exchange. */
+/* Responds to an OPTIONS request that is not forwarded, with 204 and Allow. Ends the
+ * exchange. */
 void local_reply_options(struct exchange *exchange, uint32_t allowed);
-/* For a head that could not be parsed: there is no exchange. Sends and ends the
+/* Responds to a head that could not be parsed, and so has no exchange. Then ends the
  * connection. */
 void local_reply_malformed(struct downstream *downstream, unsigned status,
                            enum reason reason);
-/* The plan's own answer, or that of exchange->reply; `vars` NULL: with the values made
- * before. Ends the exchange. */
+/* Sends the response of exchange->reply, or else of the plan, and ends the exchange. If
+ * `vars` is NULL, it uses exchange->reply_values. */
 void local_reply_plan(struct exchange *exchange, const struct template_vars *vars);
-/* The same problem over a bare descriptor, for a connection over a limit: best effort. What
- * is not plain HTTP is closed without a word. */
+/* Writes a 503 to a bare descriptor (best effort) and closes it, for a connection over a
+ * limit. A connection that is not plain HTTP is only closed. */
 void local_reply_overloaded(struct worker *worker, int fd, bool is_plain_http);
 /* Ends a gRPC response that has begun with DEADLINE_EXCEEDED or RESOURCE_EXHAUSTED in its
  * trailers; a reset would be reported as INTERNAL. The attempt must have ended. False: that

@@ -1,5 +1,6 @@
 /* A relayed request is admitted by this worker's load and by the node's limit for the
- * service. The control thread puts the node's load on the board once a second. */
+ * service. The control thread publishes the node's load in the health state once a
+ * second. */
 #include "node/proxy/forward/peer_relay_in.h"
 
 #include "base/hash.h"
@@ -49,8 +50,8 @@ static void read_origin(struct exchange *exchange, const struct http_message *me
     if (line != NULL)
         rest = line->value;
     if (!slice_next(&rest, ';', &text) || !slice_parse_u64(text, &client) || client == 0)
-        client =
-            UINT64_C(9) << 56 | hash_stable(region) >> 8; /* no network: breaker_check.c */
+        client = UINT64_C(9) << 56 |
+                 hash_stable(region) >> 8; /* not a network: see breaker_track.c */
     exchange->client = client;
     exchange->guest_route = runtime_config_route_health_state(
         exchange->serving->runtime, exchange->service->target, rest);
@@ -105,7 +106,7 @@ bool peer_relay_in_is_member(const struct client_cert *client_cert,
     return false;
 }
 
-/* In tests without TLS nobody has a certificate. */
+/* In tests without TLS, no peer has a certificate. */
 static bool is_member(const struct exchange *exchange,
                       const struct runtime_config_relay *relay)
 {
@@ -125,7 +126,7 @@ enum reason peer_relay_in_admit(struct exchange *exchange,
         read_header(message, &by) ? runtime_config_service(serving->runtime, by.service)
                                   : NULL;
 
-    if (target == NULL || /* perhaps not here yet, or not any more */
+    if (target == NULL || /* not yet configured here, or deleted */
         !is_member(exchange, runtime_config_relay(serving->runtime))) {
         worker_metrics_relay(&worker->counts, RELAY_IN_UNKNOWN);
         return REASON_REGION_PATH;

@@ -1,7 +1,7 @@
 /* The other gateway gets the request for the upstream with three more header lines:
- * "gw-relay: REGION/SERVICE;TIER;IDLE_MS", "gw-relay: HEADER_TIMEOUT_MS" and
- * "gw-relay: CLIENT;ROUTE", by which its breakers tell clients and routes apart. A last
- * line "gw-relay: short-deadline" says that a timeout is no evidence (evidence.h). They are
+ * "gw-relay: REGION/SERVICE;TIER;IDLE_MS", "gw-relay: HEADER_TIMEOUT_MS" and "gw-relay:
+ * CLIENT;ROUTE", by which its breakers distinguish clients and routes. A last line
+ * "gw-relay: short-deadline" means that a timeout is not evidence (evidence.h). They are
  * separate lines because nodes of peer protocol 2 may know only the first, and drop the
  * rest. A response that the other gateway generates has its reason in the same header. */
 #include "node/proxy/forward/peer_relay_out.h"
@@ -16,10 +16,10 @@
 #include "node/proxy/forward/fallback.h"
 #include "node/proxy/forward/peer_relay_in.h"
 
-#define SURPLUS_PART     10u   /* of requests in flight, one may go to another node */
+#define SURPLUS_PART     10u /* one in this many requests in flight may go to another node */
 #define SURPLUS_PAUSE_MS 1000u /* after a rejection */
 
-/* What is under way as bytes cannot say where it wants to go. */
+/* A TCP connection cannot be relayed, because it has no header to name the service. */
 static bool may_be_relayed(const struct exchange *exchange)
 {
     return exchange->serving->relay.target != NULL && !exchange->is_raw &&
@@ -65,7 +65,7 @@ static enum peer_relay_out take(struct exchange *exchange)
     struct worker_config_service *service = exchange->service;
     struct worker_metrics *counts = &exchange->worker->counts;
 
-    /* Endpoints that were tried are none of the gateways. */
+    /* The tried list holds indexes of endpoints, not of gateways. */
     exchange->tried_count = 0;
     if (pick_gateway(exchange, service->target, time_monotonic_us()) == BALANCE_NONE ||
         !address_it(exchange)) {
@@ -147,7 +147,7 @@ bool peer_relay_out_answered(struct exchange *exchange, const struct http_messag
     enum reason reason = reason_from_word(word);
     exchange->told_reason = (uint8_t)reason;
     if (exchange->is_surplus && (reason == REASON_REGION_PATH || reason == REASON_SHED ||
-                                 reason == REASON_OVERLOADED)) { /* it has no room */
+                                 reason == REASON_OVERLOADED)) { /* it has no capacity */
         exchange->worker->surplus_from_ms =
             core_now_ms(exchange->worker) + SURPLUS_PAUSE_MS;
         attempt_cancel(exchange);

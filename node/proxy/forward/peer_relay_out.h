@@ -1,40 +1,39 @@
-/* A call goes by way of another gateway: because the service is out for this node's region
- * and not for the other's, or because this node has too much to do.
+/* Relays a request through another gateway, because its service is unavailable from this
+ * node's region but not from the other's, or because this node is overloaded.
  *
- * The other gateways are a service of their own (runtime_config_relay), so a detour is a
- * change of service, as a fallback is: connections, retries and timeouts are those of any
- * attempt. What becomes of it says nothing about the service here: the other gateway books
- * it for its region. One hop: what came from a gateway goes no further. The worker's thread
- * only.
- */
+ * The other gateways form a service of their own (runtime_config_relay). So relaying is a
+ * change of service, like a fallback, with the usual connections, retries and timeouts.
+ * The outcome is not recorded for the service here: the other gateway records it for its
+ * region. A relayed request is never relayed again. The worker's thread only. */
 #ifndef GW_NODE_PROXY_FORWARD_PEER_RELAY_OUT_H
 #define GW_NODE_PROXY_FORWARD_PEER_RELAY_OUT_H
 
 #include "node/proxy/exchange/exchange.h"
 
 enum peer_relay_out {
-    PEER_RELAY_OUT_NONE,   /* the service is out everywhere, or nothing is relayed */
+    PEER_RELAY_OUT_NONE, /* the service is down everywhere, or the request cannot be relayed
+                          */
     PEER_RELAY_OUT_TAKEN,  /* the exchange may be over */
-    PEER_RELAY_OUT_CLOSED, /* it is well elsewhere, but no gateway there can be asked */
+    PEER_RELAY_OUT_CLOSED, /* it is healthy elsewhere, but no gateway there is available */
 };
 
-/* Instead of the service, which does not take the call. */
+/* Relays a request that its service cannot take in this region. */
 enum peer_relay_out peer_relay_out_take(struct exchange *exchange);
-/* Whether another node may take a call that this one has too much to do for. To relay a
- * call costs a node nearly what it costs to serve it, so a tenth of all may go, and the
- * rest is shed. */
+/* Whether another node may take a request that this one would shed. Relaying costs nearly
+ * as much as serving, so at most a tenth of the requests in flight are relayed, and the
+ * rest are shed. */
 bool peer_relay_out_has_room(const struct exchange *exchange);
-/* The first attempt of such a call; where there is no room after all it is shed. */
+/* Relays such a request, or sheds it if no gateway has capacity after all. */
 void peer_relay_out_take_surplus(struct exchange *exchange);
-/* The exchange is over. */
+/* Stops counting the request towards that tenth. */
 void peer_relay_out_end(struct exchange *exchange);
 
-/* The other gateway's answer has come. True: it was a refusal, and the exchange has gone on
- * otherwise; it may be over. */
+/* The other gateway's response head has arrived. Returns true if it was a rejection and
+ * the request was shed or went to the fallback; the exchange may then be over. */
 bool peer_relay_out_answered(struct exchange *exchange, const struct http_message *message);
-/* What its client is told where the way, and not the service, has failed. */
+/* Maps a failure to reach the other gateway to the reason that the client gets. */
 enum reason peer_relay_out_reason(struct exchange *exchange, enum reason reason);
-/* The call goes elsewhere after all: its head is as before. */
+/* Cancels the relaying, and restores the head for a direct attempt. */
 void peer_relay_out_leave(struct exchange *exchange);
 
 #endif

@@ -83,7 +83,7 @@ void ramp_resume(struct exchange *exchange)
 {
     exchange->waited_us += time_monotonic_us() - exchange->waits_since_us;
     exchange->try_due_ms = UINT64_MAX;
-    /* The request was admitted, and is asked again only if a breaker has opened since. */
+    /* The request was admitted, and is checked again only if a breaker has opened since. */
     exchange->is_admitted = share_of(exchange) > 0;
     bulkhead_queue_enter(exchange);
 }

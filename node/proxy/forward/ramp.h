@@ -7,8 +7,8 @@
 
 #include "node/proxy/exchange/exchange.h"
 
-/* Whether the request is subject to a ramp. It must then be counted at its Service's gate,
- * even if that has no limit. */
+/* Whether the request is subject to a ramp. It must then be counted in its Service's
+ * bulkhead, even if that has no limit. */
 bool ramp_applies(const struct exchange *exchange);
 /* Call it if ramp_applies(). Returns true if the request has to wait. */
 bool ramp_delays(struct exchange *exchange);

@@ -1,6 +1,6 @@
 /* Request buffering (`Service.bufferRequests`): the whole body is read before an upstream
  * is contacted, and is sent with Content-Length. Until then the request holds no upstream
- * connection and no place in a bulkhead.
+ * connection and no bulkhead slot.
  *
  * The body is kept in memory, in the exchange's `held` chain. The worker's thread only. */
 #ifndef GW_NODE_PROXY_FORWARD_REQUEST_BUFFER_H

@@ -1,4 +1,4 @@
-/* What came back, on its way to the client. */
+/* Handles the events of the current attempt's upstream, and relays its response. */
 #include "node/proxy/forward/response.h"
 
 #include "base/prefetch.h"
@@ -30,7 +30,7 @@ static void relay_on(struct exchange *exchange, struct slice head, struct slice 
     case BODY_STREAM_OK:
     case BODY_STREAM_BLOCKED:
         if (exchange->answer_done) {
-            /* Bytes nobody asked for are not to be read as an answer. */
+            /* Bytes after the response must not be read as the next response. */
             exchange->upstream_unclean = data.size > 0;
             exchange_finish(exchange, result == BODY_STREAM_BLOCKED);
         } else if (result == BODY_STREAM_BLOCKED) {
@@ -76,7 +76,7 @@ static void took(struct exchange *exchange, const struct http_message *message)
         breaker_track_answered(exchange, message->status);
 }
 
-/* A call of gRPC that fails before it says anything has its status in the head. */
+/* A gRPC call that fails before its first message has its status in the head. */
 static bool is_unavailable(const struct exchange *exchange,
                            const struct http_message *message)
 {
@@ -87,7 +87,7 @@ static bool is_unavailable(const struct exchange *exchange,
     return status != NULL && slice_equal(status->value, SLICE("14"));
 }
 
-/* The head of the answer has come. */
+/* Handles the final response head: retries the request, or starts to relay. */
 static void begin(struct exchange *exchange, const struct http_message *message,
                   struct slice rest)
 {
@@ -103,14 +103,14 @@ static void begin(struct exchange *exchange, const struct http_message *message,
     retry_read_response(exchange);
     if (retry_covers_response(exchange) && exchange->held_is_all &&
         retry_is_planned(exchange, OUTCOME_ERROR_STATUS)) {
-        /* Only given up if the retry goes out: else this answer is the best there is. */
-        if (exchange->is_retrying) { /* the token of this attempt serves the next */
+        /* The response is discarded only if a retry is scheduled. */
+        if (exchange->is_retrying) { /* the next attempt reuses this one's budget */
             exchange->is_retrying = false;
             retry_budget_give(&live->budget);
         }
         if (retry_later(exchange, OUTCOME_ERROR_STATUS,
                         retry_after_ms(exchange, message))) {
-            exchange->is_retrying = false; /* not attempt_end's to give back */
+            exchange->is_retrying = false; /* attempt_end() must not release it */
             attempt_end(exchange, OUTCOME_ERROR_STATUS, false);
             exchange->is_retrying = true;
             return;
@@ -124,7 +124,7 @@ static void begin(struct exchange *exchange, const struct http_message *message,
         if (exchange->minor >= 1)
             exchange->client_chunked = true;
         else
-            exchange->downstream->wants_close = true; /* the end of the body is the close */
+            exchange->downstream->wants_close = true; /* the close ends the body */
     }
     if (filter_chain_has(exchange, FILTER_HOOKS_RESPONSE))
         filter_chain_response(exchange, message);
@@ -137,10 +137,9 @@ static void begin(struct exchange *exchange, const struct http_message *message,
         return;
     }
     exchange->phase = PHASE_RELAY;
-    if (exchange
-            ->is_grpc) /* a stream lasts as long as it says anything, or its caller waits */
+    if (exchange->is_grpc) /* only the client's deadline bounds a stream */
         exchange->total_due_ms = exchange->grpc_due_ms;
-    /* It cannot be tried again now; what is still on its way goes on. */
+    /* No retry is possible from here on. Unsent body bytes are still forwarded. */
     exchange->held_is_all = exchange->keep_held = false;
     if (exchange->held.next == NULL)
         body_buffer_drop(&exchange->held, &worker->blocks);
@@ -226,7 +225,8 @@ void response_ended(struct exchange *exchange, enum upstream_end end)
 static void on_trailers(struct upstream *upstream, struct slice lines)
 {
     struct exchange *exchange = upstream->user;
-    trailers_add(exchange, &exchange->answer_trailers, lines); /* or they are lost */
+    trailers_add(exchange, &exchange->answer_trailers,
+                 lines); /* dropped if out of memory */
 }
 
 static void on_ended(struct upstream *upstream, enum upstream_end end)
@@ -241,12 +241,12 @@ static void on_drained(struct upstream *upstream, bool is_broken)
         upload_upstream_drained(exchange, is_broken);
         return;
     }
-    if (is_broken && exchange->phase == PHASE_TUNNEL) { /* it may not be read any more */
+    if (is_broken && exchange->phase == PHASE_TUNNEL) { /* reading may be paused */
         attempt_fail(exchange, OUTCOME_RESET);
         return;
     }
     if (is_broken) {
-        /* Its answer, or the end of the connection, is still to be read. */
+        /* The response, or the end of the connection, is still to be read. */
         exchange->upstream_broken = true;
         return;
     }

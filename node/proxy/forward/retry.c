@@ -19,8 +19,8 @@
 #include "node/proxy/upstream/connection_pool.h"
 #include "node/proxy/upstream/upstream.h"
 
-/* Who is told to come back later than this gets the answer: even where a route has no
- * timeout, nobody waits for long without a word. */
+/* A response with a longer Retry-After goes to the client, so that a client does not wait
+ * for long even on a route without a timeout. */
 #define WAIT_MAX_MS UINT64_C(60000)
 /* How long a request that is over budget waits for signs of a crash. */
 #define CRASH_WAIT_MS 100u
@@ -57,7 +57,7 @@ bool retry_plan_covers(const struct retry_plan *retry, enum outcome outcome,
     case OUTCOME_TIMEOUT:
         return retry->timeout;
     case OUTCOME_ERROR_STATUS:
-        return true; /* the caller looked at the status */
+        return true; /* the caller has checked the status */
     default:
         return false;
     }
@@ -279,7 +279,7 @@ bool retry_later(struct exchange *exchange, enum outcome outcome, uint64_t least
     exchange->retry.failovers += fails_over;
     exchange->retry.takes_last_resort = is_connect_failure(outcome);
     /* Reported if the retry cannot be sent. An error response has no reason of its own, so
-     * then the client is told what prevents the retry. */
+     * then the client gets the reason that prevents the retry. */
     exchange->reason =
         (uint8_t)(outcome == OUTCOME_ERROR_STATUS ? REASON_NONE : retry_reason(outcome));
     exchange->phase = PHASE_WAIT;

@@ -1,12 +1,12 @@
-/* Whether to try again, by the plan, the budget and what was sent already. The
- * worker's thread only. */
+/* Decides whether to retry a request, by the plan, the retry budget and what has already
+ * been sent. The worker's thread only. */
 #ifndef GW_NODE_PROXY_FORWARD_RETRY_H
 #define GW_NODE_PROXY_FORWARD_RETRY_H
 
 #include "node/proxy/exchange/exchange.h"
 #include "node/proxy/worker/worker_metrics.h"
 
-/* What a client is told of it. */
+/* The reason that the client gets for a failed attempt. */
 enum reason retry_reason(enum outcome outcome);
 /* Whether the plan retries this kind of failure, whatever the number of tries so far.
  * `is_repeatable`: it covers the method. `is_unprocessed`: HTTP/2 refused the stream. */
@@ -21,10 +21,9 @@ void retry_read_request(struct exchange *exchange, const struct http_message *me
 void retry_read_response(struct exchange *exchange);
 /* Whether the plan retries the status of the response, whatever the method. */
 bool retry_covers_response(const struct exchange *exchange);
-/* The plan would have another try after this. */
+/* Whether the plan allows another attempt after this outcome. */
 bool retry_is_planned(const struct exchange *exchange, enum outcome outcome);
-/* Waits, for `least_ms` at least, and tries again, if it may. The attempt before
- * has ended. */
+/* Schedules a retry after at least `least_ms`. Returns false if none is allowed. */
 bool retry_later(struct exchange *exchange, enum outcome outcome, uint64_t least_ms);
 /* The wait that retry_later began is over. Returns false if the request gets no retry after
  * all; the exchange has then failed. */
@@ -34,10 +33,11 @@ bool retry_has_alternative(const struct exchange *exchange);
 /* Whether the endpoint has crashed while a request sent at `sent_ms` was in flight. */
 bool retry_was_crash(const struct worker_config_service *service, uint32_t index,
                      uint64_t sent_ms, uint64_t now_ms);
-/* A kept connection had died before this request: one more, beside plan and budget. */
+/* Whether a reused connection was already dead, or the request was not processed. It is
+ * then sent once more, regardless of plan and budget. */
 bool retry_is_stale(const struct exchange *exchange, enum outcome outcome);
-/* Seconds of Retry-After as the plan honours it, in milliseconds; 0: none. A date
- * counts as more than anybody waits: clocks of others are not to be trusted. */
+/* Retry-After in milliseconds; 0 if it is absent or the plan ignores it. An HTTP date
+ * counts as too long to wait, because the upstream's clock may be wrong. */
 uint64_t retry_after_ms(const struct exchange *exchange,
                         const struct http_message *message);
 

@@ -2,11 +2,10 @@
  *
  * A Service without a configured limit may hold eight times what requests leave free. So a
  * hung Service stops at eight ninths, two stop at 8/17 each, and the rest serves the
- * others.
- * Idle connections count as free, because they are closed when room is needed.
+ * others. Idle connections count as free, because they are closed when capacity is needed.
  *
- * Below half of both limits a request costs one test of a flag. The worker's thread only.
- */
+ * Below half of both limits a request costs one test of a flag. The worker's thread
+ * only. */
 #ifndef GW_NODE_PROXY_FORWARD_SERVICE_HEADROOM_H
 #define GW_NODE_PROXY_FORWARD_SERVICE_HEADROOM_H
 

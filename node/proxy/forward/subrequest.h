@@ -2,8 +2,8 @@
  *
  * It is balanced, retried and counted like an ordinary request to its Service, over HTTP/1
  * or HTTP/2. It is not reported to the Service's breaker. The owner embeds the struct and
- * keeps the serving pinned until `on_end` or subrequest_cancel(). The worker's thread only.
- */
+ * keeps the worker config pinned until `on_end` or subrequest_cancel(). The worker's
+ * thread only. */
 #ifndef GW_NODE_PROXY_FORWARD_SUBREQUEST_H
 #define GW_NODE_PROXY_FORWARD_SUBREQUEST_H
 

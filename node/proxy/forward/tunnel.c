@@ -1,6 +1,6 @@
-/* A tunnel has no queue but what a socket did not take of one read: then the other
- * side is read no more until that is gone. An end of input is passed on once all
- * before it has been. */
+/* Tunnels. A tunnel queues only the part of one read that a socket did not accept, and the
+ * other side is not read until that has been sent. An EOF is forwarded after all the bytes
+ * before it. */
 #include "node/proxy/forward/tunnel.h"
 
 #include "base/time.h"
@@ -13,9 +13,9 @@
 #include "node/proxy/upstream/upstream.h"
 #include "node/proxy/upstream/upstream_conn.h"
 
-/* ---- the agreement ---- */
+/* ---- negotiation ---- */
 
-/* A token, perhaps with a version that is one too (RFC 9110 §7.8). */
+/* A protocol is a token with an optional "/version", also a token (RFC 9110 §7.8). */
 static bool is_protocol(struct slice protocol, struct slice *ret_name)
 {
     size_t slash = slice_find_byte(protocol, '/');
@@ -51,7 +51,7 @@ struct slice tunnel_wanted(struct exchange *exchange, const struct http_message 
         while (fields_list_next(&list, &protocol)) {
             if (!is_allowed(exchange->plan, protocol))
                 continue;
-            if (text == NULL) /* no list is longer than all that came */
+            if (text == NULL) /* the list is no longer than the head */
                 text = arena_alloc(&exchange->arena, message->head_size);
             if (text == NULL)
                 return (struct slice){NULL, 0};
@@ -78,7 +78,7 @@ bool tunnel_accepts(const struct exchange *exchange, const struct http_message *
     return is_any;
 }
 
-/* ---- its end ---- */
+/* ---- closing ---- */
 
 static void gone(struct exchange *exchange)
 {
@@ -94,7 +94,7 @@ static void finish(struct exchange *exchange)
     exchange_finish(exchange, conn_is_writing(exchange->downstream->peer->conn));
 }
 
-/* Passes ends on, and is over when both have been. */
+/* Forwards each side's EOF, and ends the tunnel once both have been forwarded. */
 static void settle(struct exchange *exchange)
 {
     struct conn *client = exchange->downstream->peer->conn;
@@ -124,10 +124,10 @@ void tunnel_expire(struct exchange *exchange)
     finish(exchange);
 }
 
-/* ---- its bytes ---- */
+/* ---- data transfer ---- */
 
-/* The budget compares retries with requests under way: a tunnel that stays for hours
- * would allow for retries that no traffic justifies. */
+/* The retry budget is a share of the requests in flight. A tunnel that stays open for
+ * hours would allow retries that no traffic justifies. */
 static void leave_budget(struct exchange *exchange)
 {
     struct retry_budget_state *budget = &exchange->service->live->budget;
@@ -168,13 +168,12 @@ void tunnel_begin(struct exchange *exchange, const struct http_message *message,
     exchange->status = message->status;
     exchange->reason = REASON_NONE;
     exchange->answer_started = true;
-    exchange->body_done = false; /* bytes come, for as long as they do */
+    exchange->body_done = false; /* client bytes are now tunnel data */
     exchange->held_is_all = false;
     exchange->total_due_ms = UINT64_MAX;
     worker_metrics_tunnel(&worker->counts, exchange->route, true);
     leave_budget(exchange);
-    bulkhead_queue_leave(
-        exchange); /* nor are those that last for hours what a bulkhead is for */
+    bulkhead_queue_leave(exchange); /* tunnels may last for hours */
     peer_relay_in_leave(exchange);
     exchange_touch(exchange);
 
@@ -264,7 +263,7 @@ void tunnel_client_drained(struct exchange *exchange)
 void tunnel_upstream_drained(struct exchange *exchange)
 {
     exchange_touch(exchange);
-    downstream_unblock(exchange->downstream); /* which tells of an end that has come */
+    downstream_unblock(exchange->downstream); /* also reports a pending EOF */
 }
 
 void tunnel_client_ended(struct exchange *exchange)
