@@ -76,7 +76,7 @@ void breaker_track_read_request(struct exchange *exchange,
 uint32_t breaker_track_find_trial(struct exchange *exchange)
 {
     const struct target_service *target = exchange->service->target;
-    const struct health_state_call call = breaker_track_call(exchange);
+    const struct health_state_call request = breaker_track_call(exchange);
 
     if (exchange->retries > 0 || exchange->is_raw || exchange->affinity.sticky_id != 0 ||
         !exchange->held_is_all || exchange->plan->retry.max == 0 ||
@@ -88,7 +88,7 @@ uint32_t breaker_track_find_trial(struct exchange *exchange)
             health_slot_state(endpoint->health_state) == HEALTH_STATE_DRAINING ||
             balance_set_find(&target->balance_set, endpoint->id) == BALANCE_NONE)
             continue;
-        exchange->endpoint_trial = health_slot_try(endpoint->health_state, &call);
+        exchange->endpoint_trial = health_slot_try(endpoint->health_state, &request);
         if (exchange->endpoint_trial != 0)
             return i;
     }
@@ -125,51 +125,52 @@ static bool has_trial(const struct exchange *exchange)
     return breaker_track_is_trial(exchange) || exchange->endpoint_trial != 0;
 }
 
-static void book_trials(struct exchange *exchange, enum health_state_outcome booked)
+static void record_trials(struct exchange *exchange, enum health_state_outcome recorded)
 {
     const enum health_state_outcome outcome =
-        booked == HEALTH_STATE_UNREACHABLE    ? HEALTH_STATE_BAD
-        : booked == HEALTH_STATE_SERVER_ERROR ? HEALTH_STATE_GOOD
-                                              : booked;
+        recorded == HEALTH_STATE_UNREACHABLE    ? HEALTH_STATE_BAD
+        : recorded == HEALTH_STATE_SERVER_ERROR ? HEALTH_STATE_GOOD
+                                                : recorded;
     const struct target_service *target = exchange->service->target;
     uint64_t now_ms = core_now_ms(exchange->worker);
 
     if (exchange->endpoint_trial != 0)
         health_state_record_trial(target->endpoints[exchange->endpoint_index].health_state,
                                   exchange->endpoint_trial,
-                                  booked == HEALTH_STATE_SERVER_ERROR ? HEALTH_STATE_BAD
-                                                                      : outcome,
+                                  recorded == HEALTH_STATE_SERVER_ERROR ? HEALTH_STATE_BAD
+                                                                        : outcome,
                                   exchange->client, now_ms);
     if (exchange->trial != 0)
         health_state_record_trial(target->health_state, exchange->trial, outcome,
                                   exchange->client, now_ms);
     if (exchange->route_trial != 0) /* a connection failure says nothing about a route */
         health_state_record_trial(breaker_track_route(exchange), exchange->route_trial,
-                                  booked == HEALTH_STATE_UNREACHABLE ? HEALTH_STATE_VOID
-                                                                     : outcome,
+                                  recorded == HEALTH_STATE_UNREACHABLE ? HEALTH_STATE_VOID
+                                                                       : outcome,
                                   exchange->client, now_ms);
     exchange->endpoint_trial = exchange->trial = exchange->route_trial = 0;
     extra_trial_end(&exchange->extra_trial);
 }
 
-static void book(struct exchange *exchange, uint32_t index,
-                 enum health_state_outcome outcome)
+static void record(struct exchange *exchange, uint32_t index,
+                   enum health_state_outcome outcome)
 {
     const struct target_service *target = exchange->service->target;
     struct health_slot *endpoint = target->endpoints[index].health_state;
     const struct health_slot *route = breaker_track_route(exchange);
-    const struct health_state_call call = breaker_track_call(exchange);
+    const struct health_state_call request = breaker_track_call(exchange);
 
     health_state_record_with_route(exchange->worker->outcomes, endpoint, route, outcome,
-                                   call.client, call.now_ms);
-    failure_run_record(endpoint, outcome == HEALTH_STATE_GOOD, call.client, call.now_ms);
+                                   request.client, request.now_ms);
+    failure_run_record(endpoint, outcome == HEALTH_STATE_GOOD, request.client,
+                       request.now_ms);
     if (outcome != HEALTH_STATE_BAD)
         return;
     struct health_state *health_state = exchange->worker->health_state;
     extra_trial_note_failure(health_state, target->health_state, exchange->request_class,
-                             &call);
+                             &request);
     if (route != NULL)
-        extra_trial_note_failure(health_state, route, exchange->request_class, &call);
+        extra_trial_note_failure(health_state, route, exchange->request_class, &request);
 }
 
 void breaker_track_answered(struct exchange *exchange, unsigned status)
@@ -183,9 +184,9 @@ void breaker_track_answered(struct exchange *exchange, unsigned status)
     exchange->is_booked = true;
     if (exchange_is_relayed_out(exchange)) /* the other gateway records it */
         return;
-    book(exchange, exchange->endpoint_index, outcome);
+    record(exchange, exchange->endpoint_index, outcome);
     if (has_trial(exchange))
-        book_trials(exchange, outcome);
+        record_trials(exchange, outcome);
 }
 
 void breaker_track_ended(struct exchange *exchange, enum outcome outcome)
@@ -196,9 +197,9 @@ void breaker_track_ended(struct exchange *exchange, enum outcome outcome)
         is_failure(&exchange->service->target->failures, outcome))
         what = failure_of(outcome);
     if (what != HEALTH_STATE_VOID && !exchange->is_booked)
-        book(exchange, exchange->endpoint_index, what);
+        record(exchange, exchange->endpoint_index, what);
     if (has_trial(exchange))
-        book_trials(exchange, what);
+        record_trials(exchange, what);
     exchange->is_booked = exchange->is_admitted = false;
 }
 
@@ -206,12 +207,12 @@ void breaker_track_hedge_ended(struct exchange *exchange, uint32_t index,
                                enum outcome outcome)
 {
     if (is_failure(&exchange->service->target->failures, outcome))
-        book(exchange, index, failure_of(outcome));
+        record(exchange, index, failure_of(outcome));
 }
 
 void breaker_track_leave(struct exchange *exchange)
 {
     if (breaker_track_is_trial(exchange)) /* no attempt was made */
-        book_trials(exchange, HEALTH_STATE_VOID);
+        record_trials(exchange, HEALTH_STATE_VOID);
     exchange->is_admitted = exchange->was_extra_trial = false;
 }

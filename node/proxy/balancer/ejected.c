@@ -7,64 +7,65 @@
 #define EJECTED_TRIAL_MS 1000u
 #define FAILING_TRIAL_MS 2000u
 
-static bool do_all_in_use_fail(const struct balance_call *call, uint64_t now_ms)
+static bool do_all_in_use_fail(const struct balance_call *request, uint64_t now_ms)
 {
-    for (uint32_t i = 0; i < call->set->member_count; i++) {
-        const struct health_slot *slot = call->set->members[i].health_state;
+    for (uint32_t i = 0; i < request->set->member_count; i++) {
+        const struct health_slot *slot = request->set->members[i].health_state;
         if (health_slot_share(slot) == HEALTH_STATE_ALL &&
-            !failure_run_is_failing(slot, call->client, now_ms))
+            !failure_run_is_failing(slot, request->client, now_ms))
             return false;
     }
     return true;
 }
 
-static bool is_candidate(const struct balance_call *call,
+static bool is_candidate(const struct balance_call *request,
                          const struct balance_member *member, uint64_t now_ms)
 {
-    const struct endpoint_live *live = call->live[member->index];
+    const struct endpoint_live *live = request->live[member->index];
 
     if (!health_slot_allows_extra_trials(member->health_state) ||
-        (member->region & call->avoided) != 0 ||
-        endpoint_live_is_full(live, call->in_flight_max))
+        (member->region & request->avoided) != 0 ||
+        endpoint_live_is_full(live, request->in_flight_max))
         return false;
-    for (uint32_t i = 0; i < call->tried_count; i++)
-        if (call->tried[i] == member->index)
+    for (uint32_t i = 0; i < request->tried_count; i++)
+        if (request->tried[i] == member->index)
             return false;
     return live->suspicion == NULL ||
            (!suspicion_is_refusing(live->suspicion, now_ms) &&
-            !suspicion_is_hung_for(live->suspicion, call->client));
+            !suspicion_is_hung_for(live->suspicion, request->client));
 }
 
-static uint32_t draw(const struct balance_call *call, bool must_be_serving, uint64_t now_ms)
+static uint32_t pick_random(const struct balance_call *request, bool must_be_serving,
+                            uint64_t now_ms)
 {
     uint32_t chosen = BALANCE_NONE, count = 0;
 
-    for (uint32_t i = 0; i < call->set->member_count; i++) {
-        const struct balance_member *member = &call->set->members[i];
-        if (is_candidate(call, member, now_ms) &&
+    for (uint32_t i = 0; i < request->set->member_count; i++) {
+        const struct balance_member *member = &request->set->members[i];
+        if (is_candidate(request, member, now_ms) &&
             (!must_be_serving || failure_run_is_serving(member->health_state, now_ms)) &&
-            rng_below(call->rng, ++count) == 0)
+            rng_below(request->rng, ++count) == 0)
             chosen = member->index;
     }
     return chosen;
 }
 
-uint32_t ejected_replace(const struct balance_call *call,
+uint32_t ejected_replace(const struct balance_call *request,
                          const struct target_service *target, uint32_t picked)
 {
-    const uint64_t now_ms = call->now_us / 1000;
+    const uint64_t now_ms = request->now_us / 1000;
     struct health_slot *failing = target->endpoints[picked].health_state;
 
-    if (!failure_run_is_failing(failing, call->client, now_ms) ||
-        !do_all_in_use_fail(call, now_ms) ||
+    if (!failure_run_is_failing(failing, request->client, now_ms) ||
+        !do_all_in_use_fail(request, now_ms) ||
         failure_run_take_trial(failing, FAILING_TRIAL_MS, now_ms))
         return picked;
-    const uint32_t serving = draw(call, true, now_ms);
+    const uint32_t serving = pick_random(request, true, now_ms);
     if (serving != BALANCE_NONE)
         return serving;
-    for (uint32_t i = 0; i < call->set->member_count; i++) {
-        const struct balance_member *member = &call->set->members[i];
-        if (is_candidate(call, member, now_ms) &&
+    for (uint32_t i = 0; i < request->set->member_count; i++) {
+        const struct balance_member *member = &request->set->members[i];
+        if (is_candidate(request, member, now_ms) &&
             failure_run_take_trial(target->endpoints[member->index].health_state,
                                    EJECTED_TRIAL_MS, now_ms))
             return member->index;
@@ -72,10 +73,10 @@ uint32_t ejected_replace(const struct balance_call *call,
     return picked;
 }
 
-uint32_t ejected_pick(const struct balance_call *call)
+uint32_t ejected_pick(const struct balance_call *request)
 {
-    const uint64_t now_ms = call->now_us / 1000;
-    const uint32_t serving = draw(call, true, now_ms);
+    const uint64_t now_ms = request->now_us / 1000;
+    const uint32_t serving = pick_random(request, true, now_ms);
 
-    return serving != BALANCE_NONE ? serving : draw(call, false, now_ms);
+    return serving != BALANCE_NONE ? serving : pick_random(request, false, now_ms);
 }

@@ -194,7 +194,8 @@ static void suspect(const struct exchange *exchange, enum scope scope, uint32_t 
 
 /* With little traffic, each endpoint of a hung region would take seconds to collect its own
  * evidence. So it is added up while no endpoint of the region responds. */
-static void judge_region(const struct exchange *exchange, enum scope scope, uint64_t now_ms)
+static void evaluate_region(const struct exchange *exchange, enum scope scope,
+                            uint64_t now_ms)
 {
     const struct worker_config_service *service = exchange->service;
     const struct target_endpoint *endpoints = service->target->endpoints;
@@ -233,7 +234,7 @@ static void count_overdue(struct exchange *exchange, enum scope scope,
     suspicion_add_evidence(suspicion, &own);
     if (hang_evidence_suffices(&own))
         suspect(exchange, scope, exchange->endpoint_index, own.client, now_ms);
-    judge_region(exchange, scope, now_ms);
+    evaluate_region(exchange, scope, now_ms);
 }
 
 /* ---- resending ---- */

@@ -21,8 +21,9 @@ bool pick_endpoint_enter(const struct worker *worker,
                                service->target->endpoint_in_flight);
 }
 
-static struct balance_call
-call_of(struct worker *worker, const struct worker_config_service *service, uint64_t now_us)
+static struct balance_call request_of(struct worker *worker,
+                                      const struct worker_config_service *service,
+                                      uint64_t now_us)
 {
     const struct target_service *target = service->target;
 
@@ -52,18 +53,18 @@ static struct suspicion *suspicion_for(const void *exchange, struct suspicion *e
     return hang_suspicion(exchange, endpoint);
 }
 
-static struct balance_call call_for(const struct exchange *exchange, uint64_t now_us)
+static struct balance_call request_for(const struct exchange *exchange, uint64_t now_us)
 {
-    struct balance_call call = call_of(exchange->worker, exchange->service, now_us);
+    struct balance_call request = request_of(exchange->worker, exchange->service, now_us);
 
-    call.tried = exchange->tried;
-    call.tried_count = exchange->tried_count;
-    call.has_key = exchange->affinity.has_key;
-    call.key = exchange->affinity.key;
-    call.client = exchange->client;
-    call.suspicion_for = suspicion_for;
-    call.request = exchange;
-    return call;
+    request.tried = exchange->tried;
+    request.tried_count = exchange->tried_count;
+    request.has_key = exchange->affinity.has_key;
+    request.key = exchange->affinity.key;
+    request.client = exchange->client;
+    request.suspicion_for = suspicion_for;
+    request.request = exchange;
+    return request;
 }
 
 bool pick_endpoint_has_connection(const struct worker_config_service *service,
@@ -179,7 +180,7 @@ static bool has_another_address(const struct exchange *exchange, uint32_t index,
     return endpoint != NULL && resolver_count(endpoint->resolver) > tries;
 }
 
-static void forget_names(struct exchange *exchange)
+static void untry_dns_endpoints(struct exchange *exchange)
 {
     uint32_t kept = 0;
 
@@ -194,9 +195,10 @@ bool pick_endpoint_is_left(const struct exchange *exchange)
     if (exchange_is_relayed_out(exchange))
         return pick_gateway(exchange, exchange->relay_out_for->target,
                             exchange->attempt_us) != BALANCE_NONE;
-    struct balance_call call = call_for(exchange, core_now_ms(exchange->worker) * 1000);
-    call.avoid = BALANCE_AVOID_REFUSING;
-    return balance_has_candidate(&call);
+    struct balance_call request =
+        request_for(exchange, core_now_ms(exchange->worker) * 1000);
+    request.avoid = BALANCE_AVOID_REFUSING;
+    return balance_has_candidate(&request);
 }
 
 bool pick_endpoint_has_address_left(const struct exchange *exchange)
@@ -218,11 +220,12 @@ bool pick_endpoint_has_last_resort(const struct exchange *exchange)
 {
     if (exchange_is_relayed_out(exchange) || exchange->tried_count == BALANCE_TRIED_MAX)
         return false;
-    struct balance_call call = call_for(exchange, core_now_ms(exchange->worker) * 1000);
-    call.avoid = BALANCE_AVOID_NOTHING;
-    call.takes_down = may_try_down(exchange->service->target);
-    call.spares_held = true;
-    return balance_has_candidate(&call);
+    struct balance_call request =
+        request_for(exchange, core_now_ms(exchange->worker) * 1000);
+    request.avoid = BALANCE_AVOID_NOTHING;
+    request.takes_down = may_try_down(exchange->service->target);
+    request.spares_held = true;
+    return balance_has_candidate(&request);
 }
 
 bool pick_endpoint_has_ejected(const struct exchange *exchange)
@@ -230,9 +233,9 @@ bool pick_endpoint_has_ejected(const struct exchange *exchange)
     if (exchange_is_relayed_out(exchange) || exchange->tried_count == BALANCE_TRIED_MAX ||
         !may_try_down(exchange->service->target))
         return false;
-    const struct balance_call call =
-        call_for(exchange, core_now_ms(exchange->worker) * 1000);
-    return ejected_pick(&call) != BALANCE_NONE;
+    const struct balance_call request =
+        request_for(exchange, core_now_ms(exchange->worker) * 1000);
+    return ejected_pick(&request) != BALANCE_NONE;
 }
 
 bool pick_endpoint_has_stable_endpoint(const struct worker_config_service *service,
@@ -252,12 +255,12 @@ bool pick_endpoint_has_stable_endpoint(const struct worker_config_service *servi
 }
 
 /* Picks an endpoint that is up and not suspected, except as panic mode requires. */
-static uint32_t pick_healthy(const struct balance_call *call,
+static uint32_t pick_healthy(const struct balance_call *request,
                              const struct target_service *target)
 {
     if (!health_slot_is_panic(target->health_state))
-        return balance_pick(call);
-    struct balance_call panic = *call;
+        return balance_pick(request);
+    struct balance_call panic = *request;
     if (target->panic == PANIC_SPILL) {
         panic.only_remote = true;
         const uint32_t index = balance_pick(&panic);
@@ -270,7 +273,7 @@ static uint32_t pick_healthy(const struct balance_call *call,
 }
 
 /* No healthy endpoint is left: tries the others, the most promising first. */
-static uint32_t pick_last_resort(struct balance_call call,
+static uint32_t pick_last_resort(struct balance_call request,
                                  const struct target_service *target, bool has_failed)
 {
     const bool is_panic =
@@ -278,26 +281,27 @@ static uint32_t pick_last_resort(struct balance_call call,
         (target->is_panic_set || balance_available(&target->balance_set) == 0);
     const bool takes_down = is_panic || (has_failed && may_try_down(target));
 
-    call.spares_held = !is_panic;
+    request.spares_held = !is_panic;
     for (int avoid = BALANCE_AVOID_REFUSING; avoid >= BALANCE_AVOID_NOTHING; avoid--) {
-        call.avoid = (enum balance_avoid)avoid;
-        call.takes_down = false;
-        uint32_t index = balance_pick(&call);
-        if (index != BALANCE_NONE || balance_has_candidate(&call)) /* or is at its limit */
+        request.avoid = (enum balance_avoid)avoid;
+        request.takes_down = false;
+        uint32_t index = balance_pick(&request);
+        if (index != BALANCE_NONE ||
+            balance_has_candidate(&request)) /* or is at its limit */
             return index;
-        call.takes_down = takes_down;
-        if (takes_down && (index = balance_pick(&call)) != BALANCE_NONE)
+        request.takes_down = takes_down;
+        if (takes_down && (index = balance_pick(&request)) != BALANCE_NONE)
             return index;
     }
     return BALANCE_NONE;
 }
 
-static uint32_t pick(const struct balance_call *call, const struct target_service *target,
-                     bool has_failed)
+static uint32_t pick(const struct balance_call *request,
+                     const struct target_service *target, bool has_failed)
 {
-    const uint32_t index = pick_healthy(call, target);
+    const uint32_t index = pick_healthy(request, target);
 
-    return index != BALANCE_NONE ? index : pick_last_resort(*call, target, has_failed);
+    return index != BALANCE_NONE ? index : pick_last_resort(*request, target, has_failed);
 }
 
 static bool is_safe_trial(const void *exchange)
@@ -328,46 +332,48 @@ uint32_t pick_endpoint_for_attempt(struct exchange *exchange, uint64_t now_us)
 
     if (exchange_is_relayed_out(exchange))
         return pick_gateway(exchange, exchange->relay_out_for->target, now_us);
-    struct balance_call call = call_for(exchange, now_us);
-    call.is_safe_trial = is_safe_trial;
+    struct balance_call request = request_for(exchange, now_us);
+    request.is_safe_trial = is_safe_trial;
     if (exchange->affinity.sticky_id != 0)
-        call.sticky = 1 + balance_set_find(call.set, exchange->affinity.sticky_id);
+        request.sticky = 1 + balance_set_find(request.set, exchange->affinity.sticky_id);
     uint32_t index = auth_pin_endpoint(exchange, service);
     if (index != BALANCE_NONE)
-        call.sticky = 1 + balance_set_find(call.set, target->endpoints[index].id);
+        request.sticky = 1 + balance_set_find(request.set, target->endpoints[index].id);
     else if (!health_slot_is_calm(target->health_state) &&
              (index = breaker_track_trial(exchange)) != BALANCE_NONE)
         return index;
-    index = pick_healthy(&call, target);
+    index = pick_healthy(&request, target);
     const bool was_healthy = index != BALANCE_NONE;
-    if (was_healthy && call.sticky == 0 && may_try_down(target))
-        index = ejected_replace(&call, target, index);
+    if (was_healthy && request.sticky == 0 && may_try_down(target))
+        index = ejected_replace(&request, target, index);
     if (index == BALANCE_NONE)
-        index = pick_last_resort(call, target, has_failed);
+        index = pick_last_resort(request, target, has_failed);
     if (index == BALANCE_NONE && exchange->retries > 0 && may_try_down(target) &&
         !pick_endpoint_is_left(exchange))
-        index = ejected_pick(&call);
+        index = ejected_pick(&request);
     if (index == BALANCE_NONE && exchange->tried_count > 0) {
-        forget_names(exchange);
-        call.tried_count = exchange->tried_count;
-        index = pick(&call, target, has_failed);
+        untry_dns_endpoints(exchange);
+        request.tried_count = exchange->tried_count;
+        index = pick(&request, target, has_failed);
     }
     while (index != BALANCE_NONE &&
            !pick_endpoint_has_connection(service, index, exchange->downstream->peer) &&
            exchange->tried_count < BALANCE_TRIED_MAX) {
         exchange->tried[exchange->tried_count++] = index;
-        call.tried_count = exchange->tried_count;
-        call.avoid = was_healthy ? BALANCE_AVOID_REFUSING : call.avoid;
-        index = was_healthy ? pick_healthy(&call, target) : pick(&call, target, has_failed);
+        request.tried_count = exchange->tried_count;
+        request.avoid = was_healthy ? BALANCE_AVOID_REFUSING : request.avoid;
+        index = was_healthy ? pick_healthy(&request, target)
+                            : pick(&request, target, has_failed);
     }
-    if (index != BALANCE_NONE && balance_is_trial(&call, service->lives[index]))
+    if (index != BALANCE_NONE && balance_is_trial(&request, service->lives[index]))
         begin_trial(exchange, index, now_us / 1000);
     return index;
 }
 
-static uint32_t pick_for_hedge(struct exchange *exchange, const struct balance_call *call)
+static uint32_t pick_for_hedge(struct exchange *exchange,
+                               const struct balance_call *request)
 {
-    const uint32_t index = pick_healthy(call, exchange->service->target);
+    const uint32_t index = pick_healthy(request, exchange->service->target);
 
     return index != BALANCE_NONE && pick_endpoint_has_connection(exchange->service, index,
                                                                  exchange->downstream->peer)
@@ -377,17 +383,17 @@ static uint32_t pick_for_hedge(struct exchange *exchange, const struct balance_c
 
 uint32_t pick_endpoint_for_hedge(struct exchange *exchange, uint64_t now_us)
 {
-    const struct balance_call call = call_for(exchange, now_us);
+    const struct balance_call request = request_for(exchange, now_us);
 
-    return pick_for_hedge(exchange, &call);
+    return pick_for_hedge(exchange, &request);
 }
 
 uint32_t pick_endpoint_for_resend(struct exchange *exchange, uint64_t now_us)
 {
-    struct balance_call call = call_for(exchange, now_us);
+    struct balance_call request = request_for(exchange, now_us);
 
-    call.avoid = BALANCE_AVOID_OVERDUE;
-    return pick_for_hedge(exchange, &call);
+    request.avoid = BALANCE_AVOID_OVERDUE;
+    return pick_for_hedge(exchange, &request);
 }
 
 uint32_t pick_endpoint_for_subrequest(struct worker *worker,
@@ -396,13 +402,13 @@ uint32_t pick_endpoint_for_subrequest(struct worker *worker,
                                       const uint32_t *tried, uint32_t tried_count,
                                       uint64_t now_us)
 {
-    struct balance_call call = call_of(worker, service, now_us);
+    struct balance_call request = request_of(worker, service, now_us);
 
-    call.tried = tried;
-    call.tried_count = tried_count;
-    call.has_key = affinity->has_key;
-    call.key = affinity->key;
+    request.tried = tried;
+    request.tried_count = tried_count;
+    request.has_key = affinity->has_key;
+    request.key = affinity->key;
     if (affinity->sticky_id != 0)
-        call.sticky = 1 + balance_set_find(call.set, affinity->sticky_id);
-    return pick(&call, service->target, false);
+        request.sticky = 1 + balance_set_find(request.set, affinity->sticky_id);
+    return pick(&request, service->target, false);
 }

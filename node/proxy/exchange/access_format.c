@@ -86,14 +86,15 @@ static void put_key(struct line *line, struct slice key)
 
 /* In JSON a value is always quoted. In text it is quoted if it is empty or contains a byte
  * that would end it. */
-static void put_text(struct line *line, struct slice key, struct slice value, size_t most)
+static void put_text(struct line *line, struct slice key, struct slice value,
+                     size_t max_size)
 {
     /* Needs space for the key and its punctuation; the value is truncated. */
     if (line->capacity - line->size < key.size + 16)
         return;
     put_key(line, key);
     bool is_quoted = line->is_json || value.size == 0;
-    value = slice_sub(value, 0, most);
+    value = slice_sub(value, 0, max_size);
     for (size_t i = 0; i < value.size && !is_quoted; i++)
         is_quoted = value.data[i] <= ' ' || value.data[i] >= 0x7f || value.data[i] == '"' ||
                     value.data[i] == '\\' || value.data[i] == '=';
@@ -107,7 +108,7 @@ static void put_text(struct line *line, struct slice key, struct slice value, si
 }
 
 /* Omits the field if the value is empty. */
-static void put_some(struct line *line, struct slice key, struct slice value)
+static void put_nonempty(struct line *line, struct slice key, struct slice value)
 {
     if (value.size > 0)
         put_text(line, key, value, VALUE_MAX);
@@ -169,9 +170,9 @@ void access_begin_raw(struct exchange *exchange, struct slice protocol,
 
     if (!is_wanted(exchange, settings))
         return;
-    put_some(&line, SLICE("client_ip"), peer_ip(exchange->downstream->peer));
+    put_nonempty(&line, SLICE("client_ip"), peer_ip(exchange->downstream->peer));
     put_text(&line, SLICE("protocol"), protocol, VALUE_MAX);
-    put_some(&line, SLICE("sni"), server_name);
+    put_nonempty(&line, SLICE("sni"), server_name);
     exchange->log_part = arena_copy(&exchange->arena, slice_of(memory + 1, line.size - 1));
 }
 
@@ -185,10 +186,10 @@ void access_begin(struct exchange *exchange, const struct http_message *message)
         return;
     struct line line = {memory, 0, sizeof memory, settings->access_log_json};
     line.size = 1; /* so that a separator comes first */
-    put_some(&line, SLICE("client_ip"),
-             header_rewrite_client_ip(exchange->downstream, message));
+    put_nonempty(&line, SLICE("client_ip"),
+                 header_rewrite_client_ip(exchange->downstream, message));
     put_text(&line, SLICE("method"), message->method_name, VALUE_MAX);
-    put_some(&line, SLICE("host"), message->host);
+    put_nonempty(&line, SLICE("host"), message->host);
     put_text(&line, SLICE("path"), redact_target(settings, message, value, sizeof value),
              TARGET_MAX);
     put_text(&line, SLICE("protocol"),
@@ -199,21 +200,22 @@ void access_begin(struct exchange *exchange, const struct http_message *message)
              VALUE_MAX);
     if (peer_is_secure(exchange->downstream->peer)) {
         const struct conn *conn = exchange->downstream->peer->conn;
-        put_some(&line, SLICE("tls_version"), slice_from(conn_tls_version(conn), 4));
+        put_nonempty(&line, SLICE("tls_version"), slice_from(conn_tls_version(conn), 4));
         put_text(&line, SLICE("sni"), conn_tls_server_name(conn), VALUE_MAX);
     }
-    put_some(&line, SLICE("user_agent"),
-             redact_header(settings, message, SLICE("user-agent"), value, sizeof value));
+    put_nonempty(
+        &line, SLICE("user_agent"),
+        redact_header(settings, message, SLICE("user-agent"), value, sizeof value));
     for (uint32_t i = 0; i < settings->log_headers.count; i++) {
         char key[80] = "header_";
         struct slice name = settings->log_headers.items[i];
         size_t size = 7;
         for (size_t k = 0; k < name.size && size < sizeof key; k++)
             key[size++] = name.data[k] == '-' ? '_' : name.data[k];
-        put_some(&line, slice_of(key, size),
-                 exchange->is_guest
-                     ? redact_relayed_header(message, name)
-                     : redact_header(settings, message, name, value, sizeof value));
+        put_nonempty(&line, slice_of(key, size),
+                     exchange->is_guest
+                         ? redact_relayed_header(message, name)
+                         : redact_header(settings, message, name, value, sizeof value));
     }
     exchange->log_part = arena_copy(&exchange->arena, slice_of(memory + 1, line.size - 1));
 }
@@ -226,9 +228,9 @@ static void begin_line(struct line *line, struct worker *worker,
     char time[TIME_TEXT_SIZE];
     time_format(core_wall_ms(worker), time);
     put_text(line, SLICE("ts"), slice_from_string(time), VALUE_MAX);
-    put_some(line, SLICE("node"), runtime_config_node_name(runtime));
-    put_some(line, SLICE("region"), runtime_config_node_region(runtime));
-    put_some(line, SLICE("request_id"), request_id);
+    put_nonempty(line, SLICE("node"), runtime_config_node_name(runtime));
+    put_nonempty(line, SLICE("region"), runtime_config_node_region(runtime));
+    put_nonempty(line, SLICE("request_id"), request_id);
 }
 
 static void end_line(struct line *line, struct worker *worker)
@@ -256,7 +258,7 @@ static void put_failures(struct line *line, const struct exchange *exchange)
                                   SLICE_ARG(reason_text((enum reason)failure)->word));
         size += (size_t)more;
     }
-    put_some(line, SLICE("attempt_reasons"), slice_of(text, size));
+    put_nonempty(line, SLICE("attempt_reasons"), slice_of(text, size));
 }
 
 static void put_wait(struct line *line, const struct exchange *exchange)
@@ -272,14 +274,15 @@ static void put_wait(struct line *line, const struct exchange *exchange)
 static void put_target(struct line *line, const struct exchange *exchange)
 {
     const struct target_service *service = exchange->service->target;
-    put_some(line, SLICE("service"),
-             exchange_is_relayed_out(exchange) ? exchange->relay_out_for->target->name
-                                               : service->name);
+    put_nonempty(line, SLICE("service"),
+                 exchange_is_relayed_out(exchange) ? exchange->relay_out_for->target->name
+                                                   : service->name);
     if (exchange->attempt_us == 0)
         return;
-    put_some(line, SLICE("endpoint"), service->endpoints[exchange->endpoint_index].name);
-    put_some(line, SLICE("endpoint_region"),
-             service->endpoints[exchange->endpoint_index].region);
+    put_nonempty(line, SLICE("endpoint"),
+                 service->endpoints[exchange->endpoint_index].name);
+    put_nonempty(line, SLICE("endpoint_region"),
+                 service->endpoints[exchange->endpoint_index].region);
     put_number(line, SLICE("attempts"), exchange->retries + 1u);
     put_failures(line, exchange);
     if (exchange->took_us > 0)
@@ -294,8 +297,8 @@ static void put_exchange(struct line *line, const struct exchange *exchange)
 
     line->capacity -= TAIL_MAX;
     begin_line(line, exchange->worker, runtime, exchange->request_id);
-    put_some(line, SLICE("trace_id"), tracing_id(exchange));
-    put_some(line, SLICE("span_id"), tracing_span_id(exchange));
+    put_nonempty(line, SLICE("trace_id"), tracing_id(exchange));
+    put_nonempty(line, SLICE("span_id"), tracing_span_id(exchange));
     if (line->is_json == runtime_config_settings(runtime)->access_log_json)
         put(line, exchange->log_part);
     else if (exchange->log_part.size > 0)
@@ -303,21 +306,22 @@ static void put_exchange(struct line *line, const struct exchange *exchange)
     if (!exchange->is_raw)
         put_number(line, SLICE("status"), exchange->status);
     if (exchange->reason != REASON_NONE)
-        put_some(line, SLICE("reason"), reason_text((enum reason)exchange->reason)->word);
+        put_nonempty(line, SLICE("reason"),
+                     reason_text((enum reason)exchange->reason)->word);
     const bool is_tls_cause = exchange->tls_failure != NULL &&
                               exchange->reason != REASON_NONE &&
                               exchange->reason_detail.size == 0;
-    put_some(line, SLICE("reason_detail"),
-             is_tls_cause ? slice_from_string(exchange->tls_failure)
-                          : exchange->reason_detail);
+    put_nonempty(line, SLICE("reason_detail"),
+                 is_tls_cause ? slice_from_string(exchange->tls_failure)
+                              : exchange->reason_detail);
     if (exchange->verdict != 0)
         put_number(line, SLICE("verdict_index"), exchange->verdict);
     if (exchange->plan != NULL)
-        put_some(line, SLICE("route"), exchange->plan->route);
+        put_nonempty(line, SLICE("route"), exchange->plan->route);
     if (exchange->service != NULL)
         put_target(line, exchange);
     put_wait(line, exchange);
-    put_some(line, SLICE("consumer"), exchange->consumer); /* may be client input */
+    put_nonempty(line, SLICE("consumer"), exchange->consumer); /* may be client input */
     line->capacity += TAIL_MAX;
     put_ms(line, SLICE("duration_ms"), time_monotonic_us() - exchange->started_us);
     put_number(line, SLICE("bytes_in"), exchange->body_size);
@@ -326,7 +330,8 @@ static void put_exchange(struct line *line, const struct exchange *exchange)
 }
 
 /* Stores the line among the recent errors. Removes its LF, or closes its object. */
-static void remember(struct worker *worker, struct slice request_id, struct line *line)
+static void store_recent_error(struct worker *worker, struct slice request_id,
+                               struct line *line)
 {
     if (line->data[line->size - 1] == '\n') {
         line->size--;
@@ -337,7 +342,7 @@ static void remember(struct worker *worker, struct slice request_id, struct line
     recent_errors_put(worker->recent_errors, request_id, slice_of(line->data, line->size));
 }
 
-static bool is_to_log(struct exchange *exchange)
+static bool should_log(struct exchange *exchange)
 {
     const struct runtime_config_settings *settings =
         runtime_config_settings(exchange->serving->runtime);
@@ -353,7 +358,7 @@ void access_end(struct exchange *exchange)
 {
     struct worker *worker = exchange->worker;
     bool is_json = runtime_config_settings(exchange->serving->runtime)->access_log_json,
-         is_logged = is_to_log(exchange);
+         is_logged = should_log(exchange);
     char memory[ACCESS_LOG_LINE_MAX];
     struct line line = {memory, 0, sizeof memory - 2, is_json};
 
@@ -367,7 +372,7 @@ void access_end(struct exchange *exchange)
         line = (struct line){memory, 0, sizeof memory - 2, true};
         put_exchange(&line, exchange);
     }
-    remember(worker, exchange->request_id, &line);
+    store_recent_error(worker, exchange->request_id, &line);
 }
 
 void access_malformed(struct downstream *downstream, unsigned status, enum reason reason,
@@ -386,14 +391,14 @@ void access_malformed(struct downstream *downstream, unsigned status, enum reaso
     if (!is_logged && worker->recent_errors == NULL)
         return;
     begin_line(&line, worker, serving->runtime, request_id);
-    put_some(&line, SLICE("client_ip"), peer_ip(downstream->peer));
+    put_nonempty(&line, SLICE("client_ip"), peer_ip(downstream->peer));
     put_number(&line, SLICE("status"), status);
-    put_some(&line, SLICE("reason"), reason_text(reason)->word);
+    put_nonempty(&line, SLICE("reason"), reason_text(reason)->word);
     put_number(&line, SLICE("config_revision"), serving->revision);
     if (is_logged)
         end_line(&line, worker);
     if (worker->recent_errors != NULL && line.is_json)
-        remember(worker, request_id, &line);
+        store_recent_error(worker, request_id, &line);
 }
 
 void access_sweep(struct worker *worker)

@@ -38,7 +38,8 @@ static bool parse_id(struct slice text, uint64_t *ret_id)
     return true;
 }
 
-static bool holds(const struct plan_split *split, const struct route_query *query)
+static bool condition_matches(const struct plan_split *split,
+                              const struct route_query *query)
 {
     struct slice value;
 
@@ -58,8 +59,8 @@ static bool holds(const struct plan_split *split, const struct route_query *quer
 
 /* Returns a position below the plan's total weight. A client that is not a Consumer is
  * identified by its address. */
-static uint64_t place_on(struct exchange *exchange, const struct route_query *query,
-                         struct slice client_ip)
+static uint64_t split_position(struct exchange *exchange, const struct route_query *query,
+                               struct slice client_ip)
 {
     const struct plan *plan = exchange->plan;
     struct affinity *affinity = &exchange->affinity;
@@ -93,7 +94,7 @@ const struct target_service *affinity_service_by_condition(const struct plan *pl
                                                            const struct route_query *query)
 {
     for (uint32_t i = 0; i < plan->split_count; i++)
-        if (holds(&plan->splits[i], query))
+        if (condition_matches(&plan->splits[i], query))
             return plan->splits[i].service;
     return NULL;
 }
@@ -120,7 +121,7 @@ const struct target_service *affinity_service(struct exchange *exchange,
                               &exchange->serving->services[splits[i].service->number]) !=
                 BALANCE_NONE)
             return splits[i].service;
-    uint64_t at = place_on(exchange, query, client_ip);
+    uint64_t at = split_position(exchange, query, client_ip);
     for (uint32_t i = 0; i < plan->split_count; i++) {
         if (at < splits[i].weight)
             return splits[i].service;

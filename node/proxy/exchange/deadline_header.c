@@ -13,7 +13,7 @@ static struct slice name_of(const struct exchange *exchange)
     return exchange->is_grpc ? SLICE("grpc-timeout") : SLICE("gw-timeout-ms");
 }
 
-static void be_due_after(struct exchange *exchange, uint64_t ms)
+static void shorten_deadline(struct exchange *exchange, uint64_t ms)
 {
     uint64_t due_ms = core_now_ms(exchange->worker) + ms;
 
@@ -48,11 +48,11 @@ void deadline_header_begin(struct exchange *exchange, const struct http_message 
     if (exchange->is_grpc) {
         if (grpc_timeout(message_value(message, HTTP_HEADER_GRPC_TIMEOUT), &ms)) {
             exchange->grpc_due_ms = core_now_ms(exchange->worker) + ms;
-            be_due_after(exchange, ms);
+            shorten_deadline(exchange, ms);
         }
     } else if (slice_parse_u64(message_value(message, HTTP_HEADER_GW_TIMEOUT_MS), &ms) &&
                ms <= UINT32_MAX && header_rewrite_is_trusted(exchange->downstream)) {
-        be_due_after(exchange, ms);
+        shorten_deadline(exchange, ms);
     }
     limit_progress(exchange);
 }
@@ -71,15 +71,15 @@ static uint64_t due_of(const struct exchange *exchange)
 
 bool deadline_header_keep_head(struct exchange *exchange, struct slice head)
 {
-    bool is_told = exchange->upgrade.size == 0 && due_of(exchange) != UINT64_MAX &&
-                   !header_rewrite_is_changed(exchange, name_of(exchange), true);
+    bool has_header = exchange->upgrade.size == 0 && due_of(exchange) != UINT64_MAX &&
+                      !header_rewrite_is_changed(exchange, name_of(exchange), true);
     char *copy = arena_alloc(&exchange->arena, head.size + END_BYTES);
 
     if (copy == NULL)
         return false;
     memcpy(copy, head.data, head.size);
     exchange->head = slice_of(copy, head.size);
-    exchange->head_end = is_told ? copy + head.size - 2 : NULL; /* the empty line */
+    exchange->head_end = has_header ? copy + head.size - 2 : NULL; /* the empty line */
     deadline_header_tell(exchange);
     return true;
 }
@@ -105,14 +105,14 @@ void deadline_header_tell(struct exchange *exchange)
 {
     uint64_t now_ms = core_now_ms(exchange->worker), due_ms = due_of(exchange);
     uint64_t left_ms = due_ms > now_ms ? due_ms - now_ms : 1; /* 0 could mean no limit */
-    char room[GRPC_TIMEOUT_SIZE];
+    char text[GRPC_TIMEOUT_SIZE];
     struct h1_write out;
 
     if (exchange->head_end == NULL)
         return;
     h1_write_init(&out, exchange->head_end, END_BYTES + 2);
     if (exchange->is_grpc)
-        h1_write_header(&out, name_of(exchange), grpc_timeout_text(left_ms, room));
+        h1_write_header(&out, name_of(exchange), grpc_timeout_text(left_ms, text));
     else
         h1_write_header_u64(&out, name_of(exchange), left_ms);
     h1_write_end(&out);

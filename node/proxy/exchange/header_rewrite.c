@@ -71,9 +71,9 @@ static bool read_ip(struct slice text, struct slice *ret_ip, uint8_t *ret_bytes,
  * element is the nearest hop. Returns the last address that is not trusted, or else the
  * first; empty if there is none. *ret_item is the last element that a trusted proxy wrote.
  */
-static struct slice read_told(const struct downstream *downstream,
-                              const struct http_message *message, enum http_header_id id,
-                              struct slice *ret_item)
+static struct slice read_forwarded_ip(const struct downstream *downstream,
+                                      const struct http_message *message,
+                                      enum http_header_id id, struct slice *ret_item)
 {
     const struct cidr_set *trusted = downstream->peer->listener->config->trusted_proxies;
     struct slice ip = {NULL, 0};
@@ -109,7 +109,7 @@ struct slice header_rewrite_client_ip(const struct downstream *downstream,
 {
     struct slice ip = {NULL, 0}, item;
     if (header_rewrite_is_trusted(downstream))
-        ip = read_told(downstream, message, address_header(message), &item);
+        ip = read_forwarded_ip(downstream, message, address_header(message), &item);
     return ip.size > 0 ? ip : peer_ip(downstream->peer);
 }
 
@@ -119,7 +119,7 @@ static struct slice read_parameter(const struct downstream *downstream,
 {
     struct slice item, value;
 
-    read_told(downstream, message, HTTP_HEADER_FORWARDED, &item);
+    read_forwarded_ip(downstream, message, HTTP_HEADER_FORWARDED, &item);
     return fields_pair(item, name, &value) ? value : SLICE("");
 }
 
@@ -262,7 +262,7 @@ static void write_ours(struct h1_write *out, const struct plan *plan, struct sli
 /* Writes a list header: the elements from a trusted proxy, then `ours`. If the proxy used
  * the other forwarding header, `reported` replaces its elements unless it is empty. */
 static void write_list(struct h1_write *out, const struct plan *plan, struct slice name,
-                       const struct http_message *message, bool keep, struct slice told,
+                       const struct http_message *message, bool keep, struct slice reported,
                        struct slice ours)
 {
     const struct http_header *line = keep ? message_find(message, name, NULL) : NULL;
@@ -270,8 +270,8 @@ static void write_list(struct h1_write *out, const struct plan *plan, struct sli
         return;
     h1_write_bytes(out, name.data, name.size);
     h1_write_literal(out, ": ");
-    if (keep && line == NULL && told.size > 0) {
-        h1_write_bytes(out, told.data, told.size);
+    if (keep && line == NULL && reported.size > 0) {
+        h1_write_bytes(out, reported.data, reported.size);
         h1_write_literal(out, ", ");
     }
     for (; line != NULL; line = message_find(message, name, line)) {
@@ -287,12 +287,12 @@ static void write_list(struct h1_write *out, const struct plan *plan, struct sli
 static void write_forwarded_x(struct h1_write *out, const struct plan *plan,
                               const struct downstream *downstream,
                               const struct http_message *message, bool is_trusted,
-                              struct slice told_ip)
+                              struct slice reported_ip)
 {
     const struct slice scheme = header_rewrite_scheme(downstream, message);
     const struct slice host = header_rewrite_host(downstream, message, is_trusted);
 
-    write_list(out, plan, SLICE("x-forwarded-for"), message, is_trusted, told_ip,
+    write_list(out, plan, SLICE("x-forwarded-for"), message, is_trusted, reported_ip,
                peer_ip(downstream->peer));
     write_ours(out, plan, SLICE("x-forwarded-proto"), scheme);
     write_ours(out, plan, SLICE("x-forwarded-host"), host);
@@ -327,17 +327,18 @@ static struct slice print_element(char out[ELEMENT_SIZE], struct slice ip,
 static void write_forwarded_rfc7239(struct h1_write *out, const struct plan *plan,
                                     const struct downstream *downstream,
                                     const struct http_message *message, bool is_trusted,
-                                    struct slice told_ip)
+                                    struct slice reported_ip)
 {
     char ours[ELEMENT_SIZE], first[ELEMENT_SIZE];
     const struct slice scheme = header_rewrite_scheme(downstream, message);
-    struct slice told = SLICE("");
+    struct slice reported = SLICE("");
 
     /* Applications take the host and the scheme from the first element. */
-    if (told_ip.size > 0)
-        told = print_element(first, told_ip,
-                             header_rewrite_host(downstream, message, is_trusted), scheme);
-    write_list(out, plan, SLICE("forwarded"), message, is_trusted, told,
+    if (reported_ip.size > 0)
+        reported =
+            print_element(first, reported_ip,
+                          header_rewrite_host(downstream, message, is_trusted), scheme);
+    write_list(out, plan, SLICE("forwarded"), message, is_trusted, reported,
                print_element(ours, peer_ip(downstream->peer), message->host, scheme));
 }
 
@@ -377,11 +378,11 @@ void header_rewrite_request(struct h1_write *out, const struct exchange *exchang
             continue;
         h1_write_header(out, header->name, header->value);
     }
-    struct slice told_ip = slice_equal(vars->client_ip, peer_ip(downstream->peer))
-                               ? (struct slice){NULL, 0}
-                               : vars->client_ip;
+    struct slice reported_ip = slice_equal(vars->client_ip, peer_ip(downstream->peer))
+                                   ? (struct slice){NULL, 0}
+                                   : vars->client_ip;
     if (config->forwarded_x)
-        write_forwarded_x(out, plan, downstream, message, is_trusted, told_ip);
+        write_forwarded_x(out, plan, downstream, message, is_trusted, reported_ip);
     if (writes_prefix(exchange)) {
         const struct slice prefix =
             public_url_prefix(downstream, message, plan->stripped_prefix, arena);
@@ -389,7 +390,7 @@ void header_rewrite_request(struct h1_write *out, const struct exchange *exchang
         write_ours(out, plan, SLICE("x-forwarded-prefix"), prefix);
     }
     if (config->forwarded_rfc7239)
-        write_forwarded_rfc7239(out, plan, downstream, message, is_trusted, told_ip);
+        write_forwarded_rfc7239(out, plan, downstream, message, is_trusted, reported_ip);
     if (downstream->peer->client_cert != NULL && !exchange->is_guest &&
         is_ours(plan, SLICE("x-forwarded-client-cert")))
         h1_write_header_checked(out, SLICE("x-forwarded-client-cert"),
@@ -426,7 +427,7 @@ void header_rewrite_request(struct h1_write *out, const struct exchange *exchang
     h1_write_end(out);
 }
 
-static bool answer_is_changed(const struct exchange *exchange, struct slice name)
+static bool response_is_changed(const struct exchange *exchange, struct slice name)
 {
     for (uint32_t i = 0; i < exchange->change_count; i++)
         if (!exchange->changes[i].add &&
@@ -438,7 +439,7 @@ static bool answer_is_changed(const struct exchange *exchange, struct slice name
 void header_rewrite_ours(struct h1_write *out, const struct exchange *exchange,
                          struct slice name, struct slice value)
 {
-    if (exchange->change_count == 0 || !answer_is_changed(exchange, name))
+    if (exchange->change_count == 0 || !response_is_changed(exchange, name))
         h1_write_header(out, name, value);
 }
 
@@ -446,7 +447,7 @@ bool header_rewrite_is_changed(const struct exchange *exchange, struct slice nam
                                bool is_request)
 {
     if (!is_request)
-        return answer_is_changed(exchange, name);
+        return response_is_changed(exchange, name);
     return is_changed(exchange->plan->request_headers, exchange->plan->request_header_count,
                       name);
 }
@@ -484,7 +485,7 @@ static void write_changed(struct h1_write *out, const struct exchange *exchange,
         const struct http_header *header = &message->headers[i];
         if (!goes_downstream(header, exchange))
             continue;
-        if (exchange->change_count > 0 && answer_is_changed(exchange, header->name))
+        if (exchange->change_count > 0 && response_is_changed(exchange, header->name))
             continue;
         if (exchange->location != NULL && location_write(out, exchange, header))
             continue;

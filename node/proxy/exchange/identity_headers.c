@@ -49,7 +49,7 @@ static struct http_message *copy_frame(struct exchange *exchange,
     return copy;
 }
 
-static void take_over(struct http_message *copy, const struct http_header *header)
+static void append_header(struct http_message *copy, const struct http_header *header)
 {
     copy->headers[copy->header_count++] = *header;
     if (header->id != HTTP_HEADER_OTHER && copy->first[header->id] == 0)
@@ -65,11 +65,12 @@ struct http_message *identity_headers_copy(struct exchange *exchange,
 
     for (size_t i = 0; copy != NULL && i < message->header_count; i++)
         if (!is_named(without, without_count, message->headers[i].name))
-            take_over(copy, &message->headers[i]);
+            append_header(copy, &message->headers[i]);
     return copy;
 }
 
-static bool brings_any(const struct exchange *exchange, const struct http_message *message)
+static bool has_identity_header(const struct exchange *exchange,
+                                const struct http_message *message)
 {
     const struct runtime_config_settings *settings =
         runtime_config_settings(exchange->serving->runtime);
@@ -87,11 +88,11 @@ static bool brings_any(const struct exchange *exchange, const struct http_messag
 const struct http_message *identity_headers_cleanse(struct exchange *exchange,
                                                     const struct http_message *message)
 {
-    if (!brings_any(exchange, message))
+    if (!has_identity_header(exchange, message))
         return message;
     struct http_message *copy = copy_frame(exchange, message, 0);
     for (size_t i = 0; copy != NULL && i < message->header_count; i++)
         if (!identity_headers_is_ours(exchange, message->headers[i].name))
-            take_over(copy, &message->headers[i]);
+            append_header(copy, &message->headers[i]);
     return copy;
 }

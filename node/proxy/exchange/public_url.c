@@ -59,12 +59,12 @@ struct slice public_url_prefix(const struct downstream *downstream,
         header_rewrite_is_trusted(downstream)
             ? message_header(message, HTTP_HEADER_X_FORWARDED_PREFIX)
             : NULL;
-    size_t room = own.size + 1, size = 0;
+    size_t capacity = own.size + 1, size = 0;
 
     for (const struct http_header *line = first; line != NULL;
          line = message_find(message, line->name, line))
-        room += line->value.size + 1;
-    char *out = arena_alloc(arena, room);
+        capacity += line->value.size + 1;
+    char *out = arena_alloc(arena, capacity);
     if (out == NULL)
         return (struct slice){NULL, 0};
     /* Some proxies send a list, with one element for each hop. */

@@ -83,7 +83,7 @@ static struct slice read_state(struct exchange *exchange,
 
 /* Any client may supply a trace ID. Sampling has a cost, so the sampled flag of untrusted
  * clients is honoured only at a limited rate. */
-static bool is_granted(struct exchange *exchange)
+static bool may_force_sampling(struct exchange *exchange)
 {
     if (header_rewrite_is_trusted(exchange->downstream))
         return true;
@@ -93,8 +93,8 @@ static bool is_granted(struct exchange *exchange)
     return true;
 }
 
-static bool follow(struct exchange *exchange, struct trace *trace,
-                   const struct http_message *message)
+static bool continue_trace(struct exchange *exchange, struct trace *trace,
+                           const struct http_message *message)
 {
     const struct http_header *header = message_header(message, HTTP_HEADER_TRACEPARENT);
 
@@ -106,7 +106,7 @@ static bool follow(struct exchange *exchange, struct trace *trace,
     trace->has_parent = true;
     trace->state = read_state(exchange, message);
     trace->is_sampled = (trace->context.flags & TRACE_FLAG_SAMPLED) != 0;
-    trace->is_settled = !trace->is_sampled || is_granted(exchange);
+    trace->is_settled = !trace->is_sampled || may_force_sampling(exchange);
     return true;
 }
 
@@ -176,7 +176,7 @@ static void put_server(struct emit *emit, const struct exchange *exchange,
 }
 
 /* Formats the request's attributes into the arena. */
-static void tell_request(struct exchange *exchange, const struct http_message *message)
+static void format_request(struct exchange *exchange, const struct http_message *message)
 {
     const struct downstream *downstream = exchange->downstream;
     struct buffer *text = &exchange->worker->tracing.span;
@@ -273,8 +273,8 @@ static void put_failure(struct emit *emit, unsigned status, struct slice word)
 
 /* ---- an exchange ---- */
 
-static void decide(struct exchange *exchange, const struct http_message *message,
-                   uint32_t share)
+static void decide_sampling(struct exchange *exchange, const struct http_message *message,
+                            uint32_t share)
 {
     struct trace *trace = exchange->trace;
 
@@ -282,7 +282,7 @@ static void decide(struct exchange *exchange, const struct http_message *message
         trace->is_sampled = trace_chance_is_within(trace->chance, share);
     trace->context.flags = trace->is_sampled ? TRACE_FLAG_SAMPLED : 0;
     if (trace->is_sampled && trace->asked.size == 0)
-        tell_request(exchange, message);
+        format_request(exchange, message);
 }
 
 void tracing_begin(struct exchange *exchange, const struct http_message *message)
@@ -297,7 +297,7 @@ void tracing_begin(struct exchange *exchange, const struct http_message *message
         return;
     exchange->trace = trace;
     trace->wall_us = core_wall_ms(worker) * 1000 - exchange->started_us;
-    if (!follow(exchange, trace, message)) {
+    if (!continue_trace(exchange, trace, message)) {
         trace_id_write(rng_next(&worker->rng), trace->context.trace);
         trace_id_write(rng_next(&worker->rng), trace->context.trace + TRACE_SPAN_SIZE);
         trace->chance = trace_context_chance(&trace->context);
@@ -305,14 +305,14 @@ void tracing_begin(struct exchange *exchange, const struct http_message *message
         trace->chance = rng_next(&worker->rng) >> 8;
     }
     trace_id_write(rng_next(&worker->rng), trace->context.span);
-    decide(exchange, message, settings->trace_sample);
+    decide_sampling(exchange, message, settings->trace_sample);
 }
 
 void tracing_routed(struct exchange *exchange, const struct http_message *message)
 {
     if (exchange->trace != NULL && exchange->plan != NULL &&
         exchange->plan->trace_sample != GW_ABSENT_SHARE)
-        decide(exchange, message, exchange->plan->trace_sample);
+        decide_sampling(exchange, message, exchange->plan->trace_sample);
 }
 
 void tracing_end(struct exchange *exchange)
@@ -393,9 +393,9 @@ void tracing_attempt_end(struct exchange *exchange, const struct attempt_span *s
     const struct target_service *service = exchange->service->target;
     const struct target_endpoint *endpoint = &service->endpoints[end->endpoint_index];
     const struct slice none = {NULL, 0};
-    bool is_answered =
+    bool has_response =
         end->outcome == OUTCOME_SUCCESS || end->outcome == OUTCOME_ERROR_STATUS;
-    bool has_failed = !is_answered || end->status >= 400;
+    bool has_failed = !has_response || end->status >= 400;
     char id[TRACE_SPAN_SIZE];
     struct emit emit;
 
@@ -416,7 +416,7 @@ void tracing_attempt_end(struct exchange *exchange, const struct attempt_span *s
     if (span->number > 0)
         put_number(&emit, "http.request.resend_count", span->number);
     if (has_failed)
-        put_failure(&emit, end->status, is_answered ? none : outcome_word(end->outcome));
+        put_failure(&emit, end->status, has_response ? none : outcome_word(end->outcome));
     put(&emit, "gw.service", service->name);
     put(&emit, "gw.endpoint", endpoint->name);
     put(&emit, "gw.region", endpoint->region);

@@ -40,7 +40,7 @@ static void count_outcome(struct exchange *exchange, enum outcome outcome)
                            outcome);
 }
 
-static void tell_span(struct exchange *exchange, enum outcome outcome)
+static void end_span(struct exchange *exchange, enum outcome outcome)
 {
     const struct attempt_end end = {.endpoint_index = exchange->endpoint_index,
                                     .begun_us = exchange->attempt_us,
@@ -72,7 +72,7 @@ void attempt_end(struct exchange *exchange, enum outcome outcome, bool keep)
     if (evidence == OUTCOME_TIMEOUT && exchange->took_us == 0)
         bulkhead_queue_took(exchange, took_us, at_us);
     count_outcome(exchange, outcome);
-    tell_span(exchange, outcome);
+    end_span(exchange, outcome);
     /* An injected black hole stands for a broken network: no connection was made. */
     breaker_track_ended(exchange,
                         exchange->phase == PHASE_HOLE && evidence == OUTCOME_TIMEOUT
@@ -203,7 +203,7 @@ static bool keeps_connecting(struct exchange *exchange)
     return true;
 }
 
-static struct pool_call call_of(const struct exchange *exchange)
+static struct pool_call pool_request_of(const struct exchange *exchange)
 {
     return (struct pool_call){.peer = exchange->downstream->peer,
                               .is_raw = exchange->is_raw,
@@ -214,7 +214,7 @@ static struct pool_call call_of(const struct exchange *exchange)
 }
 
 /* Other requests hold all connections that the endpoint's limit allows. */
-static void find_none(struct exchange *exchange)
+static void handle_connection_limit(struct exchange *exchange)
 {
     attempt_cancel(exchange);
     if (hedge_take_over(exchange)) /* a hedge must not outlive the current attempt */
@@ -233,10 +233,10 @@ static void fail_connect(struct exchange *exchange, bool is_tls_failure)
 static void connect_to(struct exchange *exchange, const struct address *address)
 {
     await_connection(exchange);
-    const struct pool_call call = call_of(exchange);
+    const struct pool_call request = pool_request_of(exchange);
     const uint64_t denied_total = exchange->worker->io.denied_total;
     const uint64_t failed_total = exchange->worker->io.failed_total;
-    struct upstream *upstream = pool_connect(exchange->endpoint, address, &call);
+    struct upstream *upstream = pool_connect(exchange->endpoint, address, &request);
     /* This node is out of sockets. If that counted as an upstream failure, a flood of
      * clients could open circuit breakers. */
     if (upstream == NULL && exchange->worker->io.denied_total != denied_total) {
@@ -246,7 +246,7 @@ static void connect_to(struct exchange *exchange, const struct address *address)
         return;
     }
     if (upstream == NULL && !endpoint_limit_is_free(exchange->endpoint)) {
-        find_none(exchange);
+        handle_connection_limit(exchange);
         return;
     }
     if (upstream == NULL) {
@@ -298,12 +298,13 @@ static void connect_fresh(struct exchange *exchange)
     }
 }
 
-void attempt_connected(struct exchange *exchange, struct upstream *upstream, bool is_there)
+void attempt_connected(struct exchange *exchange, struct upstream *upstream,
+                       bool is_connected)
 {
     exchange->upstream = upstream;
-    if (is_there)
+    if (is_connected)
         reconnect_note_success(exchange->endpoint);
-    if (!is_there)
+    if (!is_connected)
         fail_connect(exchange, upstream->tls_failed);
     else if (exchange->is_raw) {
         breaker_track_answered(exchange, 0);
@@ -380,8 +381,8 @@ void attempt_start(struct exchange *exchange)
         exchange_rearm(exchange);
         return;
     }
-    const struct pool_call call = call_of(exchange);
-    struct upstream *upstream = exchange->is_raw ? NULL : pool_take(endpoint, &call);
+    const struct pool_call request = pool_request_of(exchange);
+    struct upstream *upstream = exchange->is_raw ? NULL : pool_take(endpoint, &request);
     if (upstream != NULL) {
         use(exchange, upstream);
         exchange->was_reused = upstream->is_connected;
@@ -393,7 +394,7 @@ void attempt_start(struct exchange *exchange)
     }
     if (!pick_endpoint_has_connection(exchange->service, index,
                                       exchange->downstream->peer)) {
-        find_none(exchange);
+        handle_connection_limit(exchange);
         return;
     }
     connect_fresh(exchange);

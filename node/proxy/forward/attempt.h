@@ -11,7 +11,8 @@
 void attempt_start(struct exchange *exchange);
 
 /* The connect has finished; `is_connected` is false if it failed. */
-void attempt_connected(struct exchange *exchange, struct upstream *upstream, bool is_there);
+void attempt_connected(struct exchange *exchange, struct upstream *upstream,
+                       bool is_connected);
 
 /* Fills `send_vec` with the head and the first run of the buffered body. */
 void attempt_gather(struct exchange *exchange, struct send_vec *send_vec);

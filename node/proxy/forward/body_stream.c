@@ -117,7 +117,7 @@ static void end_request(struct exchange *exchange)
 }
 
 /* How many more bytes of the body may be held, when `size` bytes have arrived. */
-static size_t room_to_hold(const struct exchange *exchange, size_t size)
+static size_t hold_capacity(const struct exchange *exchange, size_t size)
 {
     if (exchange->is_buffering)
         return request_buffer_has_room(exchange, size) ? size : 0;
@@ -129,10 +129,10 @@ static size_t room_to_hold(const struct exchange *exchange, size_t size)
 static enum body_stream_result hold_request(struct exchange *exchange, struct slice *data)
 {
     while (has_input(exchange, data)) {
-        const size_t room = room_to_hold(exchange, data->size);
-        if (room == 0 && data->size > 0) /* a buffered body never drains */
+        const size_t capacity = hold_capacity(exchange, data->size);
+        if (capacity == 0 && data->size > 0) /* a buffered body never drains */
             return exchange->is_buffering ? BODY_STREAM_NO_MEMORY : BODY_STREAM_BLOCKED;
-        struct slice input = slice_sub(*data, 0, room);
+        struct slice input = slice_sub(*data, 0, capacity);
         size_t before = input.size;
         struct slice piece;
         enum body_stream_result result =
@@ -147,7 +147,7 @@ static enum body_stream_result hold_request(struct exchange *exchange, struct sl
     return BODY_STREAM_OK;
 }
 
-static void forget(struct exchange *exchange)
+static void drop_held(struct exchange *exchange)
 {
     body_buffer_drop(&exchange->held, &exchange->worker->blocks);
     exchange->held_is_all = false;
@@ -157,7 +157,7 @@ void body_stream_sent(struct exchange *exchange)
 {
     if (exchange->held.next == NULL && exchange->held.size > 0 &&
         (!exchange->keep_held || exchange->held.size > exchange->plan->retry.buffer_bytes))
-        forget(exchange);
+        drop_held(exchange);
 }
 
 /* Keeps a copy of the bytes being sent, for a retry, while it fits. More than
@@ -167,12 +167,12 @@ static void keep_copy(struct exchange *exchange, const struct send_vec *send_vec
     size_t size = exchange->held.size + send_vec->bytes;
     if (!exchange->keep_held || size > exchange->plan->retry.buffer_bytes ||
         (size > BODY_BUFFER_RUN_BYTES && memory_limit_is_spent(exchange->worker))) {
-        forget(exchange);
+        drop_held(exchange);
         return;
     }
     for (unsigned i = SEND_VEC_PIECES; i < send_vec->count; i++)
         if (!hold(exchange, slice_of(send_vec->bufs[i].base, send_vec->bufs[i].len))) {
-            forget(exchange);
+            drop_held(exchange);
             return;
         }
 }
@@ -277,7 +277,7 @@ bool body_stream_hold_rest(struct exchange *exchange, struct slice data)
     struct send_vec send_vec;
 
     if (held->next == NULL)
-        forget(exchange);
+        drop_held(exchange);
     const bool is_unsent = held->next == held->first; /* the first block may move */
     if (request_piece(exchange, &data, true, &piece) != BODY_STREAM_OK)
         return false;

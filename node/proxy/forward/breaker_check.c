@@ -10,11 +10,11 @@
 
 static bool begin_extra_trial(struct exchange *exchange, struct health_slot *slot)
 {
-    const struct health_state_call call = breaker_track_call(exchange);
+    const struct health_state_call request = breaker_track_call(exchange);
 
     if ((exchange->retries > 0 && !exchange->is_fallback) ||
         !extra_trial_begin(&exchange->extra_trial, exchange->worker->health_state, slot,
-                           exchange->request_class, &call))
+                           exchange->request_class, &request))
         return false;
     exchange->was_extra_trial = true;
     exchange->verdict = 0;
@@ -59,9 +59,9 @@ static bool refuse(struct exchange *exchange, struct health_slot *slot, enum rea
  * request is rejected or diverted. */
 static bool admit(struct exchange *exchange, struct health_slot *slot, uint64_t *ret_trial)
 {
-    const struct health_state_call call = breaker_track_call(exchange);
+    const struct health_state_call request = breaker_track_call(exchange);
 
-    if (health_slot_admit(slot, &call, ret_trial))
+    if (health_slot_admit(slot, &request, ret_trial))
         return true;
     const uint32_t share = health_slot_share(slot);
     if (share == 0)

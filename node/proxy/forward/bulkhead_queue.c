@@ -128,22 +128,22 @@ static uint64_t latest_ms(const struct exchange *exchange, uint32_t wait_ms)
 }
 
 /* The queue is ordered by rank, and then by arrival. */
-static void stand_in_line(struct exchange *exchange, struct bulkhead_state *gate)
+static void insert_by_rank(struct exchange *exchange, struct bulkhead_state *bulkhead)
 {
-    struct list_link *before = gate->waiting.prev;
+    struct list_link *before = bulkhead->waiting.prev;
 
-    while (before != &gate->waiting &&
+    while (before != &bulkhead->waiting &&
            rank_of(container_of(before, struct exchange, in_queue)) < rank_of(exchange))
         before = before->prev;
     list_insert_after(before, &exchange->in_queue);
 }
 
-static void advance(struct worker *worker, struct bulkhead_state *gate);
+static void advance(struct worker *worker, struct bulkhead_state *bulkhead);
 
 /* A request that goes first polls for whether it may preempt another. */
-static void keep_waiting(struct exchange *exchange, struct bulkhead_state *gate)
+static void keep_waiting(struct exchange *exchange, struct bulkhead_state *bulkhead)
 {
-    struct fair_share *share = &gate->node->share;
+    struct fair_share *share = &bulkhead->node->share;
     const uint64_t poll_ms = core_after(exchange->worker, FAIR_SHARE_POLL_MS);
     const uint64_t due_ms = exchange->claim.wait_due_ms;
 
@@ -151,7 +151,7 @@ static void keep_waiting(struct exchange *exchange, struct bulkhead_state *gate)
     exchange_rearm(exchange);
     if (!exchange->goes_first)
         return;
-    advance(exchange->worker, gate);
+    advance(exchange->worker, bulkhead);
     if (exchange->waits_at == NULL)
         return;
     if (fair_share_standing(exchange, share) != FAIR_SHARE_PREEMPTS) {
@@ -159,27 +159,28 @@ static void keep_waiting(struct exchange *exchange, struct bulkhead_state *gate)
         return;
     }
     fair_share_ask(exchange, share);
-    advance(exchange->worker, gate); /* an adaptive limit may now have capacity */
+    advance(exchange->worker, bulkhead); /* an adaptive limit may now have capacity */
 }
 
-static void queue(struct exchange *exchange, struct bulkhead_state *gate, uint32_t wait_ms)
+static void queue(struct exchange *exchange, struct bulkhead_state *bulkhead,
+                  uint32_t wait_ms)
 {
-    exchange->waits_at = gate;
-    atomic_fetch_add(&gate->node->waiting[rank_of(exchange)], 1);
+    exchange->waits_at = bulkhead;
+    atomic_fetch_add(&bulkhead->node->waiting[rank_of(exchange)], 1);
     exchange->waits_since_us = time_monotonic_us();
-    stand_in_line(exchange, gate);
+    insert_by_rank(exchange, bulkhead);
     exchange->phase = PHASE_QUEUE;
     exchange->claim.wait_due_ms = latest_ms(exchange, wait_ms);
     bulkhead_queue_due(exchange);
 }
 
-static void dequeue(struct exchange *exchange, struct bulkhead_state *gate)
+static void dequeue(struct exchange *exchange, struct bulkhead_state *bulkhead)
 {
-    atomic_fetch_sub(&gate->node->waiting[rank_of(exchange)], 1);
+    atomic_fetch_sub(&bulkhead->node->waiting[rank_of(exchange)], 1);
     if (exchange->is_over_queue)
-        atomic_fetch_sub(&gate->node->over_queue, 1);
+        atomic_fetch_sub(&bulkhead->node->over_queue, 1);
     /* The queues of other workers may have waited for this request. */
-    gate->bulkhead.has_news |= exchange->goes_first;
+    bulkhead->bulkhead.has_news |= exchange->goes_first;
     exchange->goes_first = exchange->is_over_queue = false;
     exchange->claim.wait_due_ms = 0;
     fair_share_withdraw(exchange);
@@ -217,63 +218,64 @@ static void reject(struct exchange *exchange)
 }
 
 /* The least important request that waits on this worker, or NULL. */
-static struct exchange *last_waiting(const struct bulkhead_state *gate)
+static struct exchange *last_waiting(const struct bulkhead_state *bulkhead)
 {
-    return list_is_empty(&gate->waiting)
+    return list_is_empty(&bulkhead->waiting)
                ? NULL
-               : container_of(gate->waiting.prev, struct exchange, in_queue);
+               : container_of(bulkhead->waiting.prev, struct exchange, in_queue);
 }
 
 /* If the queue is full, a less important request is rejected to make space. If that
  * request waits on another worker, the queue is too long until that worker has run
  * evict(). */
-static enum bulkhead_result ask_gate(struct exchange *exchange, struct bulkhead_state *gate,
-                                     struct bulkhead_limits limits)
+static enum bulkhead_result request_slot(struct exchange *exchange,
+                                         struct bulkhead_state *bulkhead,
+                                         struct bulkhead_limits limits)
 {
-    struct bulkhead_state_node *node = gate->node;
-    enum bulkhead_result result = bulkhead_enter(&gate->bulkhead, &limits);
+    struct bulkhead_state_node *node = bulkhead->node;
+    enum bulkhead_result result = bulkhead_enter(&bulkhead->bulkhead, &limits);
     struct exchange *last;
 
     if (result == BULKHEAD_ENTERED) {
-        bulkhead_state_settle(exchange->worker, gate);
+        bulkhead_state_settle(exchange->worker, bulkhead);
         return result;
     }
     const enum fair_share_standing standing = fair_share_standing(exchange, &node->share);
     exchange->goes_first = standing != FAIR_SHARE_EQUAL;
-    while (result == BULKHEAD_FULL && (last = last_waiting(gate)) != NULL &&
+    while (result == BULKHEAD_FULL && (last = last_waiting(bulkhead)) != NULL &&
            rank_of(last) < rank_of(exchange) && !last->is_over_queue) {
         reject(last);
-        result = bulkhead_enter(&gate->bulkhead, &limits);
+        result = bulkhead_enter(&bulkhead->bulkhead, &limits);
     }
     const uint32_t lesser =
         result == BULKHEAD_FULL ? sum_tiers(node->waiting, 0, rank_of(exchange)) : 0;
     if (lesser > 0) {
         limits.queue += lesser;
-        result = bulkhead_enter(&gate->bulkhead, &limits);
-        gate->bulkhead.has_news = true;
+        result = bulkhead_enter(&bulkhead->bulkhead, &limits);
+        bulkhead->bulkhead.has_news = true;
     }
     /* Even without a queue, a request must wait for the slot that is preempted for it. */
     if (result == BULKHEAD_FULL && standing == FAIR_SHARE_PREEMPTS) {
         limits.queue += limits.in_flight / 2;
         limits.wait_ms = FAIR_SHARE_WAIT_MS;
-        result = bulkhead_enter(&gate->bulkhead, &limits);
+        result = bulkhead_enter(&bulkhead->bulkhead, &limits);
         exchange->is_over_queue = result == BULKHEAD_QUEUED;
         atomic_fetch_add(&node->over_queue, exchange->is_over_queue);
     }
     exchange->goes_first &= result == BULKHEAD_QUEUED;
-    bulkhead_state_settle(exchange->worker, gate);
+    bulkhead_state_settle(exchange->worker, bulkhead);
     return result;
 }
 
 /* Takes this worker's least important requests out of a queue that is too long, and appends
  * them to `evicted`. */
-static void evict(struct bulkhead_state *gate, struct list_link *evicted)
+static void evict(struct bulkhead_state *bulkhead, struct list_link *evicted)
 {
-    struct bulkhead_state_node *node = gate->node;
+    struct bulkhead_state_node *node = bulkhead->node;
     struct exchange *last;
     enum limit_kind kind;
 
-    while ((last = last_waiting(gate)) != NULL) {
+    while ((last = last_waiting(bulkhead)) != NULL) {
         const uint32_t limit =
             limits_of(last, &kind).queue + atomic_load(&node->over_queue);
         if (atomic_load(&node->bulkhead.queued) <= limit ||
@@ -289,16 +291,16 @@ static void evict(struct bulkhead_state *gate, struct list_link *evicted)
 }
 
 /* `bulkhead` is NULL if there is no limit. */
-static void pass(struct exchange *exchange, struct bulkhead_state *gate)
+static void pass(struct exchange *exchange, struct bulkhead_state *bulkhead)
 {
-    if (gate != NULL && exchange->gate_count == 1 &&
+    if (bulkhead != NULL && exchange->gate_count == 1 &&
         is_adaptive(exchange->service->target)) {
-        gate->held[exchange->tier]++;
-        atomic_fetch_add(&gate->node->held[exchange->tier], 1);
+        bulkhead->held[exchange->tier]++;
+        atomic_fetch_add(&bulkhead->node->held[exchange->tier], 1);
     }
-    if (gate != NULL)
-        fair_share_take(exchange, exchange->gate_count, &gate->node->share);
-    exchange->gates[exchange->gate_count++] = gate;
+    if (bulkhead != NULL)
+        fair_share_take(exchange, exchange->gate_count, &bulkhead->node->share);
+    exchange->gates[exchange->gate_count++] = bulkhead;
 }
 
 void bulkhead_queue_enter(struct exchange *exchange)
@@ -325,106 +327,108 @@ void bulkhead_queue_enter(struct exchange *exchange)
             pass(exchange, NULL);
             continue;
         }
-        struct bulkhead_state *gate =
+        struct bulkhead_state *bulkhead =
             exchange->gate_count == 0
                 ? worker_config_gate(exchange->serving, exchange->plan)
                 : &exchange->service->live->gate;
-        if (gate == NULL) { /* out of memory */
+        if (bulkhead == NULL) { /* out of memory */
             exchange_fail(exchange, REASON_OVERLOADED);
             return;
         }
-        const enum bulkhead_result result = ask_gate(exchange, gate, limits);
+        const enum bulkhead_result result = request_slot(exchange, bulkhead, limits);
         if (result != BULKHEAD_ENTERED && kind == LIMIT_KIND_CONCURRENCY &&
             is_adaptive(exchange->service->target))
-            concurrency_node_holds_back(&gate->node->concurrency);
+            concurrency_node_holds_back(&bulkhead->node->concurrency);
         if (result == BULKHEAD_FULL) {
             reject(exchange);
             return;
         }
         if (result == BULKHEAD_QUEUED) {
-            queue(exchange, gate,
+            queue(exchange, bulkhead,
                   exchange->is_over_queue ? FAIR_SHARE_WAIT_MS : limits.wait_ms);
             return;
         }
-        pass(exchange, gate);
+        pass(exchange, bulkhead);
     }
     exchange->phase = PHASE_WAIT;
     attempt_start(exchange);
 }
 
-static void advance(struct worker *worker, struct bulkhead_state *gate);
+static void advance(struct worker *worker, struct bulkhead_state *bulkhead);
 
 void bulkhead_queue_due(struct exchange *exchange)
 {
-    struct bulkhead_state *gate = exchange->waits_at;
+    struct bulkhead_state *bulkhead = exchange->waits_at;
 
-    if (gate == NULL && exchange->ramp_due_ms != 0 && exchange->gate_count == 1) {
+    if (bulkhead == NULL && exchange->ramp_due_ms != 0 && exchange->gate_count == 1) {
         ramp_resume(exchange);
         return;
     }
-    if (gate != NULL && exchange->claim.wait_due_ms > core_now_ms(exchange->worker)) {
-        keep_waiting(exchange, gate);
+    if (bulkhead != NULL && exchange->claim.wait_due_ms > core_now_ms(exchange->worker)) {
+        keep_waiting(exchange, bulkhead);
     } else if (exchange->is_over_queue) {
         reject(exchange);
     } else {
-        if (gate != NULL)
+        if (bulkhead != NULL)
             report(exchange);
         exchange_fail(exchange, REASON_QUEUE_TIMEOUT);
     }
 }
 
 /* Whether a request that goes first waits on another worker. */
-static bool yields(const struct exchange *exchange, const struct bulkhead_state *gate)
+static bool yields(const struct exchange *exchange, const struct bulkhead_state *bulkhead)
 {
     return !exchange->goes_first &&
-           atomic_load(&gate->node->waiting[rank_of(exchange) + 1]) > 0;
+           atomic_load(&bulkhead->node->waiting[rank_of(exchange) + 1]) > 0;
 }
 
 /* Gives free slots to this worker's waiting requests. */
-static void advance(struct worker *worker, struct bulkhead_state *gate)
+static void advance(struct worker *worker, struct bulkhead_state *bulkhead)
 {
-    while (!list_is_empty(&gate->waiting)) {
-        struct exchange *next = container_of(gate->waiting.next, struct exchange, in_queue);
+    while (!list_is_empty(&bulkhead->waiting)) {
+        struct exchange *next =
+            container_of(bulkhead->waiting.next, struct exchange, in_queue);
         enum limit_kind kind;
         const struct bulkhead_limits limits = limits_of(next, &kind);
         if (next->goes_first)
-            bulkhead_called(&gate->bulkhead); /* the others wait for it: no taking turns */
-        if (yields(next, gate) || !bulkhead_advance(&gate->bulkhead, &limits))
+            bulkhead_called(
+                &bulkhead->bulkhead); /* the others wait for it: no taking turns */
+        if (yields(next, bulkhead) || !bulkhead_advance(&bulkhead->bulkhead, &limits))
             break;
         list_remove(&next->in_queue);
-        dequeue(next, gate);
-        pass(next, gate);
+        dequeue(next, bulkhead);
+        pass(next, bulkhead);
         next->try_due_ms = UINT64_MAX;
         /* The breaker may have changed since, but a second check would lose a trial. */
         next->is_admitted = breaker_track_is_trial(next);
         list_append(&worker->queues.ready, &next->in_queue);
     }
-    bulkhead_state_settle(worker, gate);
+    bulkhead_state_settle(worker, bulkhead);
 }
 
-void bulkhead_queue_give(struct worker *worker, struct bulkhead_state *gate)
+void bulkhead_queue_give(struct worker *worker, struct bulkhead_state *bulkhead)
 {
-    if (gate == NULL)
+    if (bulkhead == NULL)
         return;
-    bulkhead_leave(&gate->bulkhead);
-    advance(worker, gate);
+    bulkhead_leave(&bulkhead->bulkhead);
+    advance(worker, bulkhead);
 }
 
 bool bulkhead_queue_try(struct worker *worker, const struct worker_config_service *service,
-                        struct bulkhead_state **ret_gate)
+                        struct bulkhead_state **ret_bulkhead)
 {
     enum limit_kind kind;
     struct bulkhead_limits limits = limits_of_service(service, 0, &kind);
-    struct bulkhead_state *gate = &service->live->gate;
+    struct bulkhead_state *bulkhead = &service->live->gate;
 
     (void)worker;
-    *ret_gate = NULL;
+    *ret_bulkhead = NULL;
     limits.queue = 0;
     if (limits.in_flight == 0)
         return true;
-    if (bulkhead_enter(&gate->bulkhead, &limits) != BULKHEAD_ENTERED)
+    if (bulkhead_enter(&bulkhead->bulkhead, &limits) != BULKHEAD_ENTERED)
         return false; /* with no queue there is nothing to settle */
-    *ret_gate = gate;
+    *ret_bulkhead = bulkhead;
     return true;
 }
 
@@ -453,16 +457,16 @@ void bulkhead_queue_took(struct exchange *exchange, uint64_t took_us, uint64_t n
         concurrency_node_limit(&node->concurrency, &target->concurrency));
 }
 
-static void give_last(struct exchange *exchange)
+static void release_last(struct exchange *exchange)
 {
-    struct bulkhead_state *gate = exchange->gates[--exchange->gate_count];
+    struct bulkhead_state *bulkhead = exchange->gates[--exchange->gate_count];
 
     fair_share_give(exchange, exchange->gate_count);
-    if (gate != NULL && gate->held[exchange->tier] > 0) {
-        gate->held[exchange->tier]--;
-        atomic_fetch_sub(&gate->node->held[exchange->tier], 1);
+    if (bulkhead != NULL && bulkhead->held[exchange->tier] > 0) {
+        bulkhead->held[exchange->tier]--;
+        atomic_fetch_sub(&bulkhead->node->held[exchange->tier], 1);
     }
-    bulkhead_queue_give(exchange->worker, gate);
+    bulkhead_queue_give(exchange->worker, bulkhead);
 }
 
 void bulkhead_queue_response_streams(struct exchange *exchange)
@@ -481,21 +485,21 @@ void bulkhead_queue_leave_service(struct exchange *exchange)
     fair_share_withdraw(exchange);
     fair_share_give(exchange, 1); /* at an endpoint, it is counted without a bulkhead */
     while (exchange->gate_count > 1)
-        give_last(exchange);
+        release_last(exchange);
 }
 
 void bulkhead_queue_stand_down(struct exchange *exchange)
 {
-    struct bulkhead_state *gate = exchange->waits_at;
+    struct bulkhead_state *bulkhead = exchange->waits_at;
 
     endpoint_wait_end(exchange);
     fair_share_withdraw(exchange);
     list_remove(&exchange->in_queue);
-    if (gate == NULL)
+    if (bulkhead == NULL)
         return;
-    dequeue(exchange, gate);
-    bulkhead_give_up(&gate->bulkhead);
-    bulkhead_state_settle(exchange->worker, gate);
+    dequeue(exchange, bulkhead);
+    bulkhead_give_up(&bulkhead->bulkhead);
+    bulkhead_state_settle(exchange->worker, bulkhead);
 }
 
 void bulkhead_queue_leave(struct exchange *exchange)
@@ -503,7 +507,7 @@ void bulkhead_queue_leave(struct exchange *exchange)
     bulkhead_queue_stand_down(exchange);
     bulkhead_queue_leave_service(exchange);
     while (exchange->gate_count > 0)
-        give_last(exchange);
+        release_last(exchange);
 }
 
 /* ---- the limits of endpoints ---- */
@@ -567,12 +571,12 @@ void bulkhead_queue_run(struct worker *worker)
         struct list_link evicted;
         list_init(&evicted);
         fair_share_run(worker);
-        list_each (&worker->queues.bulkheads, lined) {
-            struct bulkhead_state *gate =
-                container_of(lined, struct bulkhead_state, in_lined);
-            bulkhead_called(&gate->bulkhead);
-            advance(worker, gate);
-            evict(gate, &evicted);
+        list_each (&worker->queues.bulkheads, queued) {
+            struct bulkhead_state *bulkhead =
+                container_of(queued, struct bulkhead_state, in_lined);
+            bulkhead_called(&bulkhead->bulkhead);
+            advance(worker, bulkhead);
+            evict(bulkhead, &evicted);
         }
         /* Not during the walk, because the end of an exchange may free a bulkhead. */
         while ((link = list_take_first(&evicted)) != NULL)

@@ -41,8 +41,8 @@ void bulkhead_queue_response_streams(struct exchange *exchange);
  * false if none is free. Release the result with bulkhead_queue_give(); it is NULL if
  * there is no limit. */
 bool bulkhead_queue_try(struct worker *worker, const struct worker_config_service *service,
-                        struct bulkhead_state **ret_gate);
-void bulkhead_queue_give(struct worker *worker, struct bulkhead_state *gate);
+                        struct bulkhead_state **ret_bulkhead);
+void bulkhead_queue_give(struct worker *worker, struct bulkhead_state *bulkhead);
 /* How many requests to the service may be in flight on the node; 0: unlimited. */
 uint32_t bulkhead_queue_limit(const struct worker_config_service *service);
 /* Records the latency of a request to the service, or the time until it timed out. */

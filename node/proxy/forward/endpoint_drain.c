@@ -7,7 +7,7 @@
 #include "node/proxy/forward/exchange_lifecycle.h"
 #include "node/proxy/upstream/worker_config.h"
 
-static void look_again(struct worker *worker, uint64_t at_ms)
+static void schedule_scan(struct worker *worker, uint64_t at_ms)
 {
     if (worker->pool.retire_ms == 0 || at_ms < worker->pool.retire_ms)
         worker->pool.retire_ms = at_ms;
@@ -25,7 +25,7 @@ void endpoint_drain_others(struct worker *worker)
             list_is_empty(&endpoint->exchanges))
             continue;
         endpoint->retire_ms = now_ms + endpoint->drain_ms;
-        look_again(worker, endpoint->retire_ms);
+        schedule_scan(worker, endpoint->retire_ms);
     }
 }
 
@@ -73,6 +73,6 @@ void endpoint_drain_sweep(struct worker *worker)
         if (endpoint->retire_ms <= now_ms)
             cut(endpoint);
         else
-            look_again(worker, endpoint->retire_ms);
+            schedule_scan(worker, endpoint->retire_ms);
     }
 }

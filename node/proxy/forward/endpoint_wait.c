@@ -13,7 +13,7 @@
 #define GRACE_MS 50u
 
 /* Whether any endpoint now has a connection for the request. */
-static bool may_go_on(const struct exchange *exchange)
+static bool has_connection(const struct exchange *exchange)
 {
     const struct worker_config_service *service = exchange->service;
 
@@ -70,7 +70,7 @@ void endpoint_wait_run(struct worker *worker)
 {
     endpoint_limit_close_wanted(worker);
     list_each (&worker->queues.for_connection, waiting) {
-        if (!may_go_on(container_of(waiting, struct exchange, in_queue)))
+        if (!has_connection(container_of(waiting, struct exchange, in_queue)))
             continue;
         list_remove(waiting);
         list_append(&worker->queues.ready, waiting);

@@ -121,9 +121,10 @@ static void refuse(struct exchange *exchange, enum reason reason, uint32_t allow
 static bool is_misdirected(const struct exchange *exchange, struct slice host)
 {
     const struct peer *peer = exchange->downstream->peer;
-    struct slice asked = conn_tls_server_name(peer->conn);
+    struct slice server_name = conn_tls_server_name(peer->conn);
 
-    return asked.size > 0 && host.size > 0 && !slice_equal_nocase(asked, host) &&
+    return server_name.size > 0 && host.size > 0 &&
+           !slice_equal_nocase(server_name, host) &&
            !header_rewrite_is_trusted(exchange->downstream) &&
            !conn_tls_covers(peer->conn, host);
 }
@@ -290,7 +291,8 @@ static void proxy(struct filter_ctx *ctx, struct slice *rest)
 
 /* Whether the gateway is the final recipient: for "OPTIONS *", and for OPTIONS and TRACE
  * with Max-Forwards: 0 (RFC 9110 §7.6.2, §9.3.7). */
-static bool goes_no_further(struct exchange *exchange, const struct http_message *message)
+static bool is_final_recipient(struct exchange *exchange,
+                               const struct http_message *message)
 {
     uint64_t left;
     if (exchange->method != HTTP_METHOD_OPTIONS && exchange->method != HTTP_METHOD_TRACE)
@@ -304,7 +306,7 @@ static bool goes_no_further(struct exchange *exchange, const struct http_message
     return left == 0;
 }
 
-static void answer_here(struct exchange *exchange, struct slice *rest)
+static void respond_as_final_recipient(struct exchange *exchange, struct slice *rest)
 {
     uint32_t allowed = ~(1u << HTTP_METHOD_CONNECT | 1u << HTTP_METHOD_TRACE);
     if (exchange->method == HTTP_METHOD_TRACE) { /* an echo could leak credentials */
@@ -561,8 +563,8 @@ void exchange_begin(struct downstream *downstream, const struct http_message *me
         return;
     }
     assert(message->host_name.size <= URI_HOST_MAX); /* checked by uri_host_split */
-    if (goes_no_further(exchange, message)) {
-        answer_here(exchange, rest);
+    if (is_final_recipient(exchange, message)) {
+        respond_as_final_recipient(exchange, rest);
         return;
     }
     struct route_query query = {

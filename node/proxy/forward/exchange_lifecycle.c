@@ -114,7 +114,7 @@ void exchange_free_all(struct worker *worker)
 
 /* Records the request in the route's statistics. The client's address was set by the ban
  * filter. */
-static void feel_route_stat(const struct exchange *exchange, uint64_t took_us)
+static void record_route_stats(const struct exchange *exchange, uint64_t took_us)
 {
     const struct plan *plan = exchange->plan;
 
@@ -178,7 +178,7 @@ void exchange_account(struct exchange *exchange)
     if (exchange->reason != REASON_NONE)
         worker_metrics_reason(counts, exchange->route, (enum reason)exchange->reason);
     exchange_report_done(exchange);
-    feel_route_stat(exchange, took_us);
+    record_route_stats(exchange, took_us);
     tracing_end(exchange);
     access_end(exchange);
 }

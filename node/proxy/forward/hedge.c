@@ -148,12 +148,12 @@ static void send_all(struct hedge *hedge)
         end(hedge, OUTCOME_RESET);
 }
 
-static void on_connected(struct upstream *upstream, bool is_there)
+static void on_connected(struct upstream *upstream, bool is_connected)
 {
     struct hedge *hedge = upstream->user;
 
     hedge->upstream = upstream;
-    if (is_there)
+    if (is_connected)
         send_all(hedge);
     else
         end(hedge, OUTCOME_CONNECT_FAILURE);
@@ -186,7 +186,7 @@ static void drop_trailers(struct exchange *exchange)
     exchange->answer_trailers = NULL;
 }
 
-static void on_answered(struct upstream *upstream, const struct http_message *message,
+static void on_response(struct upstream *upstream, const struct http_message *message,
                         struct slice rest)
 {
     struct hedge *hedge = upstream->user;
@@ -244,7 +244,7 @@ static void on_drained(struct upstream *upstream, bool is_broken)
 }
 
 static const struct upstream_events hedge_events = {.connected = on_connected,
-                                                    .answered = on_answered,
+                                                    .answered = on_response,
                                                     .received = on_received,
                                                     .trailers = on_trailers,
                                                     .ended = on_ended,
@@ -292,29 +292,30 @@ static struct hedge *hedge_new(struct exchange *exchange)
 }
 
 /* Returns NULL if no address is known. */
-static const struct address *address_of(struct endpoint *endpoint, struct address *room)
+static const struct address *address_of(struct endpoint *endpoint, struct address *storage)
 {
     if (endpoint->resolver == NULL)
         return &endpoint->address;
-    return resolver_get(endpoint->resolver, NULL, room) == RESOLVER_READY ? room : NULL;
+    return resolver_get(endpoint->resolver, NULL, storage) == RESOLVER_READY ? storage
+                                                                             : NULL;
 }
 
 static void begin(struct exchange *exchange, uint32_t index, uint64_t at_us, bool is_resend)
 {
     struct endpoint *endpoint = exchange->service->endpoints[index];
-    const struct pool_call call = {.peer = exchange->downstream->peer,
-                                   .client = exchange->forwarded_client};
+    const struct pool_call request = {.peer = exchange->downstream->peer,
+                                      .client = exchange->forwarded_client};
     const struct address *address;
-    struct address room;
+    struct address storage;
 
     if (!pick_endpoint_enter(exchange->worker, exchange->service, index))
         return;
-    struct upstream *upstream = pool_take(endpoint, &call);
+    struct upstream *upstream = pool_take(endpoint, &request);
     bool was_reused = upstream != NULL && upstream->is_connected;
 
     if (upstream == NULL) {
-        if ((address = address_of(endpoint, &room)) == NULL ||
-            (upstream = pool_connect(endpoint, address, &call)) == NULL) {
+        if ((address = address_of(endpoint, &storage)) == NULL ||
+            (upstream = pool_connect(endpoint, address, &request)) == NULL) {
             endpoint_live_drop(&endpoint->live); /* as if no other endpoint existed */
             return;
         }

@@ -81,8 +81,8 @@ static void write_reason(struct h1_write *out, const struct exchange *exchange)
 }
 
 /* A local reply always has a known length, so it is never chunked. */
-static void send_answer(struct exchange *exchange, const struct h1_write *out,
-                        struct slice body)
+static void send_response(struct exchange *exchange, const struct h1_write *out,
+                          struct slice body)
 {
     struct downstream *downstream = exchange->downstream;
     struct send_vec send_vec;
@@ -164,7 +164,7 @@ static void local_reply_grpc(struct exchange *exchange, const struct reason_text
     if (exchange_decide_close(exchange)) /* another gateway may relay over HTTP/1 */
         h1_write_literal(&out, "connection: close\r\n");
     h1_write_end(&out);
-    send_answer(exchange, &out, (struct slice){NULL, 0});
+    send_response(exchange, &out, (struct slice){NULL, 0});
 }
 
 static void write_challenge(struct h1_write *out, const struct exchange *exchange)
@@ -215,7 +215,7 @@ static bool local_reply_denial(struct exchange *exchange, struct slice problem)
     if (out.failed)
         return false;
     exchange->status = denial->status;
-    send_answer(exchange, &out, body);
+    send_response(exchange, &out, body);
     return true;
 }
 
@@ -265,7 +265,7 @@ void local_reply_problem(struct exchange *exchange, enum reason reason, uint32_t
         out.size = before;
     }
     write_common(&out, exchange, problem.size);
-    send_answer(exchange, &out, problem);
+    send_response(exchange, &out, problem);
 }
 
 void local_reply_options(struct exchange *exchange, uint32_t allowed)
@@ -276,7 +276,7 @@ void local_reply_options(struct exchange *exchange, uint32_t allowed)
     h1_write_status_line(&out, 204, (struct slice){NULL, 0});
     write_allowed(&out, allowed);
     write_common(&out, exchange, NO_LENGTH);
-    send_answer(exchange, &out, (struct slice){NULL, 0});
+    send_response(exchange, &out, (struct slice){NULL, 0});
 }
 
 void local_reply_malformed(struct downstream *downstream, unsigned status,
@@ -370,7 +370,7 @@ void local_reply_plan(struct exchange *exchange, const struct template_vars *var
         return;
     }
     write_common(&out, exchange, has_body ? body.size : NO_LENGTH);
-    send_answer(exchange, &out, has_body ? body : (struct slice){NULL, 0});
+    send_response(exchange, &out, has_body ? body : (struct slice){NULL, 0});
 }
 
 void local_reply_overloaded(struct worker *worker, int fd, bool is_plain_http)

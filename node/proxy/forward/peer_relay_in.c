@@ -10,20 +10,20 @@
 #include "node/proxy/upstream/connection_pool.h"
 #include "pki/identity.h"
 
-struct introduction {
+struct relay_header {
     struct slice region, service;
     uint64_t tier, idle_ms;
 };
 
 /* "REGION/SERVICE;TIER;IDLE_MS" */
-static bool read_header(const struct http_message *message, struct introduction *ret_by)
+static bool read_header(const struct http_message *message, struct relay_header *ret_header)
 {
     struct slice rest = message_value(message, HTTP_HEADER_GW_RELAY), tier;
 
-    return slice_next(&rest, '/', &ret_by->region) &&
-           slice_next(&rest, ';', &ret_by->service) && slice_next(&rest, ';', &tier) &&
-           slice_parse_u64(tier, &ret_by->tier) && ret_by->tier < POLICY_TIERS &&
-           slice_parse_u64(rest, &ret_by->idle_ms) && ret_by->idle_ms <= UINT32_MAX;
+    return slice_next(&rest, '/', &ret_header->region) &&
+           slice_next(&rest, ';', &ret_header->service) && slice_next(&rest, ';', &tier) &&
+           slice_parse_u64(tier, &ret_header->tier) && ret_header->tier < POLICY_TIERS &&
+           slice_parse_u64(rest, &ret_header->idle_ms) && ret_header->idle_ms <= UINT32_MAX;
 }
 
 /* From the second gw-relay line (peer_relay_out.c); 0 if there is none. */
@@ -66,8 +66,8 @@ static bool has_short_deadline(const struct http_message *message)
     return line != NULL;
 }
 
-static bool has_room(const struct exchange *exchange,
-                     const struct worker_config_service *service)
+static bool has_capacity(const struct exchange *exchange,
+                         const struct worker_config_service *service)
 {
     const struct worker *worker = exchange->worker;
     const struct runtime_config_relay *relay =
@@ -77,10 +77,10 @@ static bool has_room(const struct exchange *exchange,
                                        .share = relay->spare};
     const struct bulkhead_state_node *node = service->live->gate.node;
     const uint32_t in_flight = atomic_load(&node->bulkhead.in_flight);
-    const uint32_t guests = atomic_load(&node->guests); /* some may hold no slot */
+    const uint32_t relayed = atomic_load(&node->guests); /* some may hold no slot */
     const struct relay_capacity here = {.in_flight =
-                                            (in_flight > guests ? in_flight : guests) + 1,
-                                        .guests = guests + 1,
+                                            (in_flight > relayed ? in_flight : relayed) + 1,
+                                        .guests = relayed + 1,
                                         .share = relay->spare};
     uint32_t limit = bulkhead_queue_limit(service);
 
@@ -121,10 +121,11 @@ enum reason peer_relay_in_admit(struct exchange *exchange,
 {
     struct worker_config *serving = exchange->serving;
     struct worker *worker = exchange->worker;
-    struct introduction by;
+    struct relay_header header;
     const struct target_service *target =
-        read_header(message, &by) ? runtime_config_service(serving->runtime, by.service)
-                                  : NULL;
+        read_header(message, &header)
+            ? runtime_config_service(serving->runtime, header.service)
+            : NULL;
 
     if (target == NULL || /* not yet configured here, or deleted */
         !is_member(exchange, runtime_config_relay(serving->runtime))) {
@@ -134,11 +135,11 @@ enum reason peer_relay_in_admit(struct exchange *exchange,
     /* A gateway with an older configuration or release can relay a request for a strictly
      * local Service out of its region. */
     if (target->is_strictly_local &&
-        !slice_equal(by.region, runtime_config_node_region(serving->runtime))) {
+        !slice_equal(header.region, runtime_config_node_region(serving->runtime))) {
         worker_metrics_relay(&worker->counts, RELAY_IN_UNKNOWN);
         return REASON_REGION_PATH;
     }
-    if (!has_room(exchange, &serving->services[target->number])) {
+    if (!has_capacity(exchange, &serving->services[target->number])) {
         worker_metrics_relay(&worker->counts, RELAY_IN_NO_ROOM);
         return REASON_REGION_PATH;
     }
@@ -147,11 +148,11 @@ enum reason peer_relay_in_admit(struct exchange *exchange,
     exchange->hosts = exchange->service->live;
     atomic_fetch_add(&exchange->hosts->gate.node->guests, 1);
     worker->guest_count++;
-    exchange->tier = (uint8_t)by.tier;
-    exchange->idle_ms = (uint32_t)by.idle_ms;
+    exchange->tier = (uint8_t)header.tier;
+    exchange->idle_ms = (uint32_t)header.idle_ms;
     exchange->header_timeout_ms = read_header_timeout_ms(message);
     exchange->has_client_deadline = has_short_deadline(message);
-    read_origin(exchange, message, by.region);
+    read_origin(exchange, message, header.region);
     return REASON_NONE;
 }
 

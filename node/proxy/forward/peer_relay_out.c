@@ -27,7 +27,7 @@ static bool may_be_relayed(const struct exchange *exchange)
            exchange->held_is_all;
 }
 
-static bool address_it(struct exchange *exchange)
+static bool add_relay_headers(struct exchange *exchange)
 {
     char text[3 * 64 + 160], terms[96];
     struct h1_write out;
@@ -68,7 +68,7 @@ static enum peer_relay_out take(struct exchange *exchange)
     /* The tried list holds indexes of endpoints, not of gateways. */
     exchange->tried_count = 0;
     if (pick_gateway(exchange, service->target, time_monotonic_us()) == BALANCE_NONE ||
-        !address_it(exchange)) {
+        !add_relay_headers(exchange)) {
         worker_metrics_relay(counts, RELAY_OUT_NO_GATEWAY);
         return PEER_RELAY_OUT_CLOSED;
     }

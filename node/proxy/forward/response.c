@@ -22,7 +22,7 @@
 #include "node/proxy/upstream/connection_pool.h"
 #include "node/proxy/upstream/upstream.h"
 
-static void relay_on(struct exchange *exchange, struct slice head, struct slice data)
+static void relay_body(struct exchange *exchange, struct slice head, struct slice data)
 {
     struct downstream *downstream = exchange->downstream;
     enum body_stream_result result = body_stream_answer(exchange, head, &data);
@@ -59,7 +59,7 @@ static uint8_t read_grpc_status(const struct http_message *message)
                : 0;
 }
 
-static void took(struct exchange *exchange, const struct http_message *message)
+static void record_response(struct exchange *exchange, const struct http_message *message)
 {
     struct service_live *live = exchange->service->live;
     uint64_t now_us = io_batch_now_us(&exchange->worker->io);
@@ -144,14 +144,14 @@ static void begin(struct exchange *exchange, const struct http_message *message,
     if (exchange->held.next == NULL)
         body_buffer_drop(&exchange->held, &worker->blocks);
     worker_metrics_expect(exchange->route);
-    relay_on(exchange, h1_write_slice(&out), rest);
+    relay_body(exchange, h1_write_slice(&out), rest);
     if (exchange->phase == PHASE_RELAY) {
         bulkhead_queue_response_streams(exchange);
         exchange_rearm(exchange);
     }
 }
 
-static void on_answered(struct upstream *upstream, const struct http_message *message,
+static void on_response(struct upstream *upstream, const struct http_message *message,
                         struct slice rest)
 {
     struct exchange *exchange = upstream->user;
@@ -170,7 +170,7 @@ static void on_answered(struct upstream *upstream, const struct http_message *me
         return;
     }
     hedge_cancel(exchange);
-    took(exchange, message);
+    record_response(exchange, message);
     if (is_switch)
         tunnel_begin(exchange, message, rest);
     else
@@ -186,7 +186,7 @@ static void on_received(struct upstream *upstream, struct slice data)
     else if (exchange->phase == PHASE_UPLOAD) /* bytes after the response are dropped */
         exchange->upstream_unclean = true;
     else
-        relay_on(exchange, (struct slice){NULL, 0}, data);
+        relay_body(exchange, (struct slice){NULL, 0}, data);
 }
 
 void response_ended(struct exchange *exchange, enum upstream_end end)
@@ -263,13 +263,13 @@ static void on_drained(struct upstream *upstream, bool is_broken)
         downstream_unblock(exchange->downstream);
 }
 
-static void on_connected(struct upstream *upstream, bool is_there)
+static void on_connected(struct upstream *upstream, bool is_connected)
 {
-    attempt_connected(upstream->user, upstream, is_there);
+    attempt_connected(upstream->user, upstream, is_connected);
 }
 
 const struct upstream_events response_events = {.connected = on_connected,
-                                                .answered = on_answered,
+                                                .answered = on_response,
                                                 .received = on_received,
                                                 .trailers = on_trailers,
                                                 .ended = on_ended,

@@ -32,9 +32,9 @@ static void add_request(struct headroom_usage *sum, const struct exchange *excha
     if (upstream == NULL) {
         sum->sockets += exchange->service->target->protocol == SERVICE_HTTP_1_1;
     } else if (upstream->type->is_http2) {
-        const struct upstream_h2_stream *call =
+        const struct upstream_h2_stream *stream =
             container_of(upstream, struct upstream_h2_stream, upstream);
-        sum->bytes += block_chain_capacity(call->out) + block_chain_capacity(call->in);
+        sum->bytes += block_chain_capacity(stream->out) + block_chain_capacity(stream->in);
     } else {
         add_connection(sum, &upstream_conn_of_http1(upstream)->conn);
     }

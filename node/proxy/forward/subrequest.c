@@ -272,7 +272,7 @@ static void connect_fresh(struct subrequest *subrequest)
 /* Passes over endpoints that are at a limit, without counting them as tried. */
 static uint32_t enter_endpoint(struct subrequest *subrequest)
 {
-    const struct pool_call *call = &subrequest->call;
+    const struct pool_call *request = &subrequest->call;
 
     for (uint32_t count = subrequest->tried_count; count < BALANCE_TRIED_MAX; count++) {
         const uint32_t index = pick_endpoint_for_subrequest(
@@ -280,7 +280,7 @@ static uint32_t enter_endpoint(struct subrequest *subrequest)
             subrequest->tried, count, subrequest->began_us);
         if (index == BALANCE_NONE ||
             (pick_endpoint_has_connection(subrequest->service, index,
-                                          call->is_copy ? NULL : call->peer) &&
+                                          request->is_copy ? NULL : request->peer) &&
              pick_endpoint_enter(subrequest->worker, subrequest->service, index)))
             return index;
         subrequest->tried[count] = index;
@@ -382,12 +382,12 @@ void subrequest_start_later(struct subrequest *subrequest, uint64_t timeout_ms)
 
 /* ---- the response ---- */
 
-static void on_connected(struct upstream *upstream, bool is_there)
+static void on_connected(struct upstream *upstream, bool is_connected)
 {
     struct subrequest *subrequest = upstream->user;
 
     subrequest->upstream = upstream;
-    if (is_there)
+    if (is_connected)
         send_request(subrequest);
     else
         fail_connect(subrequest, upstream->tls_failed);
@@ -413,7 +413,7 @@ static void on_received(struct upstream *upstream, struct slice data)
     } while (data.size > 0);
 }
 
-static void on_answered(struct upstream *upstream, const struct http_message *message,
+static void on_response(struct upstream *upstream, const struct http_message *message,
                         struct slice rest)
 {
     struct subrequest *subrequest = upstream->user;
@@ -465,7 +465,7 @@ static void on_drained(struct upstream *upstream, bool is_broken)
 }
 
 static const struct upstream_events events = {.connected = on_connected,
-                                              .answered = on_answered,
+                                              .answered = on_response,
                                               .received = on_received,
                                               .trailers = on_trailers,
                                               .ended = on_ended,

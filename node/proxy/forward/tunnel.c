@@ -80,7 +80,7 @@ bool tunnel_accepts(const struct exchange *exchange, const struct http_message *
 
 /* ---- closing ---- */
 
-static void gone(struct exchange *exchange)
+static void close_client(struct exchange *exchange)
 {
     struct downstream *downstream = exchange->downstream;
     exchange_client_gone(exchange);
@@ -95,7 +95,7 @@ static void finish(struct exchange *exchange)
 }
 
 /* Forwards each side's EOF, and ends the tunnel once both have been forwarded. */
-static void settle(struct exchange *exchange)
+static void forward_eof(struct exchange *exchange)
 {
     struct conn *client = exchange->downstream->peer->conn;
     struct upstream *upstream = exchange->upstream;
@@ -139,7 +139,7 @@ static void leave_budget(struct exchange *exchange)
 }
 
 /* A tunnel may be silent for long, so TCP keep-alive detects a peer that has vanished. */
-static void allow_silence(struct exchange *exchange)
+static void set_idle_limits(struct exchange *exchange)
 {
     const struct progress_plan *progress = &exchange->plan->progress;
 
@@ -164,7 +164,7 @@ void tunnel_begin(struct exchange *exchange, const struct http_message *message,
         return;
     }
     exchange->phase = PHASE_TUNNEL;
-    allow_silence(exchange);
+    set_idle_limits(exchange);
     exchange->status = message->status;
     exchange->reason = REASON_NONE;
     exchange->answer_started = true;
@@ -181,7 +181,7 @@ void tunnel_begin(struct exchange *exchange, const struct http_message *message,
     exchange->answer_size += rest.size;
     switch (downstream_send_raw(downstream, bufs, rest.size > 0 ? 2 : 1)) {
     case CONN_FAILED:
-        gone(exchange);
+        close_client(exchange);
         return;
     case CONN_QUEUED:
         upstream_pause(exchange->upstream);
@@ -197,7 +197,7 @@ void tunnel_begin_raw(struct exchange *exchange)
 {
     exchange->took_us = time_monotonic_us() - exchange->attempt_us;
     exchange->phase = PHASE_TUNNEL;
-    allow_silence(exchange);
+    set_idle_limits(exchange);
     exchange->reason = REASON_NONE;
     exchange->answer_started = true;
     leave_budget(exchange);
@@ -240,7 +240,7 @@ void tunnel_from_upstream(struct exchange *exchange, struct slice data)
     exchange->answer_size += data.size;
     switch (downstream_send_raw(exchange->downstream, &buf, 1)) {
     case CONN_FAILED:
-        gone(exchange);
+        close_client(exchange);
         break;
     case CONN_QUEUED:
         upstream_pause(exchange->upstream);
@@ -254,10 +254,10 @@ void tunnel_client_drained(struct exchange *exchange)
 {
     exchange_touch(exchange);
     if (!exchange->upstream_ended && !upstream_read(exchange->upstream)) {
-        gone(exchange);
+        close_client(exchange);
         return;
     }
-    settle(exchange);
+    forward_eof(exchange);
 }
 
 void tunnel_upstream_drained(struct exchange *exchange)
@@ -269,12 +269,12 @@ void tunnel_upstream_drained(struct exchange *exchange)
 void tunnel_client_ended(struct exchange *exchange)
 {
     exchange_touch(exchange);
-    settle(exchange);
+    forward_eof(exchange);
 }
 
 void tunnel_upstream_ended(struct exchange *exchange)
 {
     exchange->upstream_ended = true;
     exchange_touch(exchange);
-    settle(exchange);
+    forward_eof(exchange);
 }
