@@ -16,7 +16,7 @@
 #include "node/proxy/forward/fallback.h"
 #include "node/proxy/forward/peer_relay_in.h"
 
-#define SURPLUS_PART     10u /* one in this many requests in flight may go to another node */
+#define SURPLUS_PART     10u   /* one in this many requests may go to another node */
 #define SURPLUS_PAUSE_MS 1000u /* after a rejection */
 
 /* A TCP connection cannot be relayed, because it has no header to name the service. */

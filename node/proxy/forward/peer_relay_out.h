@@ -11,8 +11,7 @@
 #include "node/proxy/exchange/exchange.h"
 
 enum peer_relay_out {
-    PEER_RELAY_OUT_NONE, /* the service is down everywhere, or the request cannot be relayed
-                          */
+    PEER_RELAY_OUT_NONE,   /* the service is down everywhere, or relaying is not allowed */
     PEER_RELAY_OUT_TAKEN,  /* the exchange may be over */
     PEER_RELAY_OUT_CLOSED, /* it is healthy elsewhere, but no gateway there is available */
 };
