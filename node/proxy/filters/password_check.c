@@ -9,6 +9,7 @@
 
 #include "base/hash.h"
 #include "node/proxy/balancer/breaker_track.h"
+#include "node/proxy/exchange/grant.h"
 #include "node/proxy/filters/auth.h"
 #include "node/proxy/forward/exchange_lifecycle.h"
 #include "pki/password.h"
@@ -212,7 +213,8 @@ static void on_done(uv_work_t *work, int status)
     while ((link = list_take_first(&checker->ready)) != NULL) {
         struct exchange *exchange =
             container_of(link, struct password_waiter, link)->exchange;
-        if (exchange->phase == PHASE_PAUSED)
+        const bool is_admitted = exchange->grant != NULL && exchange->grant->has_target;
+        if (exchange->phase == PHASE_PAUSED && !is_admitted)
             exchange_resume(exchange);
         else /* an open request whose user has a new hash (grant_check.c) */
             revocation_request_scan(checker->worker);

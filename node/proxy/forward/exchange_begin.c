@@ -332,6 +332,8 @@ static bool keep_paused(struct filter_ctx *ctx, const struct route_query *unchan
     if (position < starts[FILTER_STAGE_TRAFFIC]) {
         position = starts[FILTER_STAGE_AUTH];
         *ctx->query = *unchanged;
+    } else if (!grant_begin(exchange, ctx->query)) { /* for revocation during the pause */
+        return false;
     }
     if (exchange->paused == NULL || exchange->paused->position != position)
         exchange->paused = paused_request_keep(ctx, position);

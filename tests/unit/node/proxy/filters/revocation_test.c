@@ -237,6 +237,44 @@ static void a_new_password_ends_a_tunnel_but_a_new_salt_does_not(void **state)
     assert_ends(ann, "credential_revoked");
 }
 
+#define DELAYED(auth) ROUTE("auth: {" auth "}, fault: {delay: {duration: 1m}}") CANARY
+
+static struct visitor *send_delayed(const char *headers)
+{
+    struct visitor *visitor = &tcp_server[visitor_count++];
+
+    visitor_open(visitor, gateway.port);
+    write_text(visitor->fd, "GET / HTTP/1.1\r\nHost: a\r\n%s\r\n", headers);
+    wait_for_scan(); /* the worker has then read this earlier request */
+    return visitor;
+}
+
+static void a_revoked_key_ends_a_request_that_a_fault_delays(void **state)
+{
+    (void)state;
+    apply("%s", DELAYED("apiKey: {}") BOB ANN(HAS_KEY_A));
+    struct visitor *ann = send_delayed(AS_ANN);
+    apply("%s", DELAYED("apiKey: {}") BOB);
+    eventually(ended("request", "credential_revoked") == 1);
+    assert_true(visitor_is_closed(ann));
+}
+
+static void checking_a_new_password_does_not_forward_a_delayed_request(void **state)
+{
+    static const char format[] = "%s" ANN("basic: {user: ann, bcrypt: '%s'}");
+    (void)state;
+    listener = "drain: 1s, " BEHIND_A_PROXY; /* the check of the password ends first */
+    apply(format, DELAYED("basic: {}"),
+          "$2y$04$aaaaaaaaaaaaaaaaaaaaa.yswYQWIWghZRoJ5EKRHjowvyuOhMauy");
+    struct visitor *ann = send_delayed("Authorization: Basic YW5uOm9wZW4gc2VzYW1l\r\n");
+    const unsigned requests = origin.requests;
+    apply(format, DELAYED("basic: {}"),
+          "$2y$04$ccccccccccccccccccccc.O6AXQcdNy1O1xOtWTwNmEV6U.i0/M32");
+    eventually(ended("request", "credential_revoked") == 1);
+    assert_true(visitor_is_closed(ann));
+    assert_int_equal(origin.requests, requests);
+}
+
 /* ---- tokens ---- */
 
 #define JWKS OBJECT("Jwks", "id", "issuer: 'https://id', leeway: 0s, keys: {inline: '%s'}")
@@ -569,6 +607,8 @@ int main(void)
         TEST(a_key_that_expires_ends_its_tunnel_without_a_change),
         TEST(a_valid_key_survives_other_changes),
         TEST(a_new_password_ends_a_tunnel_but_a_new_salt_does_not),
+        TEST(a_revoked_key_ends_a_request_that_a_fault_delays),
+        TEST(checking_a_new_password_does_not_forward_a_delayed_request),
         TEST(a_token_lasts_as_long_as_its_signing_key),
         TEST(a_token_ends_with_the_consumer_of_its_subject),
         TEST(one_of_two_credentials_is_enough_unless_all_are_required),
