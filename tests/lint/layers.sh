@@ -5,7 +5,7 @@
 #   layers.sh --self-test      inject violations in a copy and see that each is found
 #
 # The table is a fenced block of that page, so there is only one copy of it. The check also fails
-# if the table has a cycle, if a folder has more than 55 source files, or if an entry of
+# if the table has a cycle or if a folder has more than 55 source files.
 # layer-exceptions.txt is no longer needed.
 set -eu
 export LC_ALL=C
@@ -16,7 +16,7 @@ check() { # DIRECTORY
     cd "$1"
     find base pki http model resilience net store raft node cli examples deploy -name '*.[ch]' 2>/dev/null | sort >"$list"
     # One awk over the table, then over all sources (named by the list).
-    awk -v list="$list" -v exceptions=tests/lint/layer-exceptions.txt '
+    awk -v list="$list" '
         function fail(text) { print text; bad = 1 }
 
         # The folder of a path, or "" if the table has no row for it.
@@ -69,7 +69,6 @@ check() { # DIRECTORY
             if (count == 0) { print "docs/internals/architecture.md: no layers block found"; exit 1 }
             for (name in row) close_over(name, name)
             for (name in row) if ((name, name) in may) fail("docs/internals/architecture.md: layer " name " is part of a cycle")
-            while ((getline text < exceptions) > 0) if (text !~ /^#/) excepted[text] = 0
 
             while ((getline file < list) > 0) {
                 folder = folder_of(file)
@@ -101,12 +100,10 @@ check() { # DIRECTORY
                     target = folder_of(path)
                     if (target == "") { fail(file ":" line ": \"" path "\" must be a path from the root, in a folder of the table"); continue }
                     if (target == folder || everything[folder] || ((folder, target) in may)) continue
-                    if ((file " " path) in excepted) { excepted[file " " path]++; continue }
                     fail(file ":" line ": " folder " may not include " target " (\"" path "\")")
                 }
                 close(file)
             }
-            for (text in excepted) if (!excepted[text]) fail(exceptions ": remove \"" text "\", which is no longer needed")
             if (bad) exit 1
             print "layers: " files " includes agree with docs/internals/architecture.md"
         }
