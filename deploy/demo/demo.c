@@ -11,7 +11,7 @@
  * people goes to stderr. A node that exits is reported and not restarted, because users
  * are meant to kill one. A node that the user restarted on one of the demo's directories is
  * found by its socket and stopped with the rest. */
-#include "deploy/demo/cast.h"
+#include "deploy/demo/demo.h"
 
 #include <errno.h>
 #include <signal.h>

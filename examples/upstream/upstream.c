@@ -17,7 +17,7 @@
  * for demos, tests and benchmarks: it accepts well-formed requests and closes
  * the connection on anything else. With --file that file is the body of every response,
  * such as a token issuer's keys. */
-#include "examples/upstream/answer.h"
+#include "examples/upstream/response.h"
 #include "examples/upstream/secure.h"
 
 #include <getopt.h>

@@ -1,5 +1,5 @@
 /* The demo's output: for people, for scripts and for `./run gwctl`. */
-#include "deploy/demo/cast.h"
+#include "deploy/demo/demo.h"
 
 #include <errno.h>
 #include <fcntl.h>

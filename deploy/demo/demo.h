@@ -1,7 +1,7 @@
 /* State and types shared by the demo's files: options, nodes and upstreams. Main thread
  * only. */
-#ifndef DEPLOY_DEMO_CAST_H
-#define DEPLOY_DEMO_CAST_H
+#ifndef DEPLOY_DEMO_DEMO_H
+#define DEPLOY_DEMO_DEMO_H
 
 #include "deploy/demo/ports.h"
 #include "deploy/demo/process.h"
@@ -84,7 +84,7 @@ void text(char *out, size_t size, const char *format, ...)
 /* Runs a gwctl command; the arguments end with NULL. */
 bool gwctl(char *output, size_t size, const char *const arguments[]);
 
-/* stage.c: start_all creates a temporary directory; end_all removes everything. */
+/* cluster.c: start_all creates a temporary directory; end_all removes everything. */
 bool start_all(bool usual);
 void end_all(void);
 /* Records which child processes have exited. Returns the last node among them, or NULL. */
@@ -92,7 +92,7 @@ struct node *reap(int *ret_status);
 /* Whether a log reports a port in use, in which case the demo tries again. */
 bool log_says_in_use(const char *path);
 
-/* tell.c. */
+/* output.c. */
 void show_log(const char *path);
 void write_running(void);
 void remove_running(void);

@@ -1,4 +1,4 @@
-#include "examples/upstream/answer.h"
+#include "examples/upstream/response.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,5 +1,5 @@
 /* Starts and stops the demo: its directory, ports, upstreams, nodes and example. */
-#include "deploy/demo/cast.h"
+#include "deploy/demo/demo.h"
 
 #include <errno.h>
 #include <fcntl.h>

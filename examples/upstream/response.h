@@ -1,7 +1,7 @@
 /* The sample upstream's responses: the request as JSON, a given number of bytes, or a file.
  */
-#ifndef EXAMPLES_UPSTREAM_ANSWER_H
-#define EXAMPLES_UPSTREAM_ANSWER_H
+#ifndef EXAMPLES_UPSTREAM_RESPONSE_H
+#define EXAMPLES_UPSTREAM_RESPONSE_H
 
 #include "examples/upstream/request.h"
 

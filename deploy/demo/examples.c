@@ -1,5 +1,5 @@
 /* The examples that the demo can show. */
-#include "deploy/demo/cast.h"
+#include "deploy/demo/demo.h"
 
 #include <string.h>
 
