@@ -1,8 +1,8 @@
-/* The thread: its loop, its mail, its end.
+/* The worker's thread: its event loop, its mailbox, and starting and stopping it.
  *
- * A publish is mail with a snapshot and descriptors. Of several the newest
- * counts, but the descriptors of all are taken, in order. Joining a snapshot to
- * the live state happens here, between requests: microseconds per service. */
+ * A publish is a message with a runtime config and descriptors. The newest config wins, but
+ * the descriptors of every message are taken, in order. The config is linked to the live
+ * state here, between requests, which takes microseconds per service. */
 #include "node/proxy/worker/worker.h"
 
 #include "base/log.h"
@@ -32,8 +32,7 @@
 #include <sys/prctl.h>
 #include <unistd.h>
 
-/* By so much the loop's time may be behind and still serve: its clock can be a coarse one.
- */
+/* How far the loop's time may lag and still be used. Its clock may be coarse. */
 #define STALE_MS 2u
 
 enum command_type {
@@ -178,7 +177,8 @@ static void deliver(struct mail *mail, void *owner)
     free(command);
 }
 
-/* Each may leave something to do for the others, which is not to wait for the next turn. */
+/* Runs deferred work. Each step may create work for the others, so they repeat until none
+ * is left. */
 static void settle(struct worker *worker)
 {
     reclaim_excess_sockets(worker);
@@ -204,7 +204,8 @@ static void on_prepare(uv_prepare_t *prepare)
     const uint64_t now_ms = core_now_ms(worker);
 
     settle(worker);
-    /* To the end of this millisecond: so long timers, listeners and mail may wait. */
+    /* Keeps serving until this millisecond ends. Timers, listeners and mail may wait that
+     * long. */
     const uint64_t settled_ms = uv_hrtime() / 1000000;
     uint64_t done_ms = settled_ms;
     while (done_ms == settled_ms && done_ms <= now_ms + STALE_MS &&
@@ -213,7 +214,7 @@ static void on_prepare(uv_prepare_t *prepare)
         done_ms = uv_hrtime() / 1000000;
     }
     pause_turn(worker, done_ms);
-    /* What came to the loop since it last looked has waited for all of this turn. */
+    /* Events that arrived since the last poll have waited for this whole turn. */
     if (done_ms > now_ms + worker->worst_lag_ms)
         worker->worst_lag_ms = done_ms - now_ms;
     atomic_store_explicit(&worker->published.turned_ms, now_ms, memory_order_relaxed);
@@ -229,7 +230,7 @@ static void on_prepare(uv_prepare_t *prepare)
                           memory_order_relaxed);
 }
 
-/* A loop without a turn of its own that is long may still be late: others have the core. */
+/* The loop may be late without a long turn, if other threads occupy the core. */
 static void tell_lag(struct worker *worker, uint64_t now_ms)
 {
     uint64_t due_ms = worker->swept_ms + CORE_SWEEP_MS;
@@ -286,7 +287,7 @@ static void run(void *argument)
 
 /* ---- any thread ---- */
 
-/* The loop turns, and looks before it sleeps again (bulkhead_queue_run). */
+/* Wakes the loop, which runs bulkhead_queue_run before it sleeps again. */
 static void on_called(struct zone_waiter *waker)
 {
     struct worker *worker = container_of(waker, struct worker, waker);
@@ -560,7 +561,7 @@ void worker_load(const struct worker *worker, struct worker_load *ret_load)
         .processor_us = (uint64_t)taken.tv_sec * 1000000 + (uint64_t)taken.tv_nsec / 1000,
         .buffers = (unsigned)atomic_load_explicit(&worker->published.buffers,
                                                   memory_order_relaxed)};
-    /* An idle loop turns once a second. One that does not is still at its turn. */
+    /* An idle loop turns once a second. A longer gap means that a turn is still running. */
     if (late_ms > CORE_SWEEP_MS + ret_load->lag_ms)
         ret_load->lag_ms = late_ms - CORE_SWEEP_MS;
 }

@@ -1,8 +1,8 @@
-/* Quoting for x-forwarded-client-cert.
+/* Builds x-forwarded-client-cert in Envoy's format: Hash, Subject, URI, DNS.
  *
- * A certificate's texts are its owner's. What could end a quoted value or a line, or
- * is not ASCII, is escaped, so that nobody gets a second element or header by a name
- * that he chose [Envoy's header of the same name: Hash, Subject, URI, DNS]. */
+ * The client controls the strings in its certificate. Bytes that could end a quoted value
+ * or a line, and bytes outside ASCII, are escaped. So a crafted name cannot inject an
+ * element or a header. */
 #include "node/proxy/client_info/client_cert.h"
 
 #include "base/buffer.h"
@@ -27,7 +27,8 @@ static bool put_quoted(struct buffer *out, struct slice text)
     return fine && buffer_append_byte(out, '"');
 }
 
-/* What could be read in two ways names nobody. */
+/* Skips names that could be ambiguous: empty, or with spaces, control or non-ASCII
+ * bytes. */
 static bool keep_name(struct client_cert *client_cert, struct slice text, bool is_uri)
 {
     for (size_t i = 0; i < text.size; i++)

@@ -1,5 +1,5 @@
-/* Once a peer was told, trust goes by the address told: a proxy in front vouches for
- * who connected, not for what that one says of others. */
+/* After a PROXY protocol header, trust depends on the address in the header. The proxy
+ * vouches for the client's address, but not for what that client claims about others. */
 #include "node/proxy/client_info/proxy_protocol.h"
 
 #include "http/proxy_header.h"
@@ -7,7 +7,7 @@
 
 #include <arpa/inet.h>
 
-/* An IPv4 address in IPv6 is one of IPv4. Returns whether it is one of IPv6. */
+/* Converts an IPv4-mapped address to IPv4. Returns whether the result is IPv6. */
 static bool plain_ip(const uint8_t *ip, bool is_ip6, uint8_t ret_ip[16])
 {
     static const uint8_t mapped[12] = {[10] = 0xff, [11] = 0xff};
@@ -109,7 +109,7 @@ void proxy_protocol_copy_peer(const struct peer *peer, struct peer *ret_copy)
     ret_copy->target_port = header.target_port;
 }
 
-/* The header is of one family: the address of the other is written in it. */
+/* Maps IPv4 to IPv6, because both addresses of a header must be of one family. */
 static void widen(uint8_t ip[16])
 {
     memmove(ip + 12, ip, 4);

@@ -1,4 +1,4 @@
-/* Listening sockets over publishes, drains, and hand-overs to another. */
+/* Manages listening sockets across publishes, drains and hand-overs. */
 #include "node/proxy/downstream/acceptor.h"
 
 #include "base/log.h"
@@ -11,13 +11,13 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-/* One listening socket. Several may serve one Listener: those of workers that are no
- * more are accepted from by the ones that are left. */
+/* One listening socket. A Listener may have several, because the remaining workers take
+ * over the sockets of workers that were removed. */
 struct acceptor_socket {
     struct listener listener;
     struct acceptor *acceptor;
     struct list_link link;
-    uint64_t id; /* control's word for the socket; 0: none */
+    uint64_t id; /* assigned by the control thread; 0: none */
     bool is_wanted;
 };
 
@@ -51,8 +51,8 @@ static void on_closed(struct listener *listener, void *owner)
     acceptor_free_if_done(acceptor);
 }
 
-/* The time of a Listener that is gone is over. Its clients go with a later turn of the
- * loop, and it with the last. */
+/* The drain time of a removed Listener has run out. Its clients are freed in a later turn
+ * of the loop, and the acceptor with the last of them. */
 static void on_drained(struct deadline *deadline, uint64_t now_ms)
 {
     struct acceptor *acceptor = container_of(deadline, struct acceptor, drained);
@@ -124,8 +124,8 @@ static void socket_open(struct acceptor *acceptor, int fd, uint64_t id)
     list_append(&acceptor->sockets, &socket->link);
 }
 
-/* `takes_rest`: closing a socket resets what waits in its queue, so that is accepted
- * first. Where another has the same socket, it need not be. */
+/* Closing a socket resets the connections in its queue, so `takes_rest` accepts them first.
+ * That is unnecessary if another owner has the same socket. */
 static void socket_close(struct acceptor_socket *socket, bool takes_rest)
 {
     list_remove(&socket->link);
@@ -144,7 +144,7 @@ static void sockets_close(struct acceptor *acceptor, bool takes_rest)
     if (acceptor->listener.is_closing)
         return;
     acceptor->listener.is_closing = true;
-    /* Without a socket nothing comes back that would free it. */
+    /* Without a socket, no close callback would free the acceptor. */
     bool has_none = list_is_empty(&acceptor->sockets);
     while (!list_is_empty(&acceptor->sockets)) {
         link = acceptor->sockets.next;
@@ -156,8 +156,8 @@ static void sockets_close(struct acceptor *acceptor, bool takes_rest)
 
 void acceptor_close(struct acceptor *acceptor)
 {
-    /* Who stops would take connections only to close them; another process that has the
-     * socket too may serve them. */
+    /* A stopping worker would accept connections only to close them. Another process that
+     * shares the socket may serve them. */
     sockets_close(acceptor, !acceptor->listener.worker->is_stopping);
 }
 
@@ -166,7 +166,7 @@ void acceptor_hand_over(struct acceptor *acceptor)
     sockets_close(acceptor, false);
 }
 
-/* Its Listener is gone: clients may stay for `drain`, no longer. */
+/* The Listener was removed: its clients may stay for `drain` at most. */
 static void retire(struct acceptor *acceptor)
 {
     struct worker *worker = acceptor->listener.worker;
@@ -190,7 +190,7 @@ static struct acceptor *acceptor_named(struct worker *worker, const char *name)
     return NULL;
 }
 
-/* The sockets of one Listener: what is not among them is closed. */
+/* Sets the sockets of one Listener, and closes those that are not listed. */
 static void update(struct worker *worker, const struct worker_socket *sockets, size_t count)
 {
     const struct runtime_config_listener *config = runtime_config_listener_named(
@@ -226,7 +226,7 @@ static void update(struct worker *worker, const struct worker_socket *sockets, s
         had->is_wanted = true;
         close(sockets[i].fd);
     }
-    /* The clients stay: they are the Listener's, not the socket's. */
+    /* The clients stay: they belong to the Listener, not to the socket. */
     list_each (&acceptor->sockets, link) {
         struct acceptor_socket *socket = container_of(link, struct acceptor_socket, link);
         if (!socket->is_wanted)
@@ -280,7 +280,7 @@ void acceptor_relay(struct worker *worker, int fd)
         return;
     }
     client_open(acceptor, fd);
-    acceptor_free_if_done(acceptor); /* where it was not let in */
+    acceptor_free_if_done(acceptor); /* if the client was rejected */
 }
 
 void acceptor_count(const struct acceptor *acceptor)

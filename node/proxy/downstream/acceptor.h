@@ -33,18 +33,17 @@ static inline struct acceptor *acceptor_of(const struct peer *peer)
     return container_of(peer->listener, struct acceptor, listener);
 }
 
-/* After worker->serving changed: moves the acceptors to it, opens and closes
- * sockets as worker_publish says. Takes the descriptors. */
+/* After worker->serving has changed: moves the acceptors to it, and opens and closes
+ * sockets as described for worker_publish. Takes the descriptors. */
 void acceptor_update_all(struct worker *worker, const struct worker_socket *sockets,
                          size_t count);
-/* Another gateway's connection: it belongs to a Listener that has no sockets of its own.
- * Takes it. */
+/* Takes another gateway's connection. It belongs to a Listener without sockets. */
 void acceptor_relay(struct worker *worker, int fd);
 /* Accepts what waits, then closes the sockets. May free it. */
 void acceptor_close(struct acceptor *acceptor);
 /* Closes at once: others accept from the same sockets. May free it. */
 void acceptor_hand_over(struct acceptor *acceptor);
-/* Tells the metrics. */
+/* Updates the connection gauges. */
 void acceptor_count(const struct acceptor *acceptor);
 void acceptor_client_gone(struct acceptor *acceptor);
 

@@ -1,10 +1,7 @@
-/* Reading requests in order.
- *
- * client_feed is the one loop: bytes go to the parser, or to the body of the
- * exchange under way; when neither takes them they wait in `carry`. An exchange
- * that ends inside the loop lets it go on, so a run of requests sent ahead costs
- * no stack. Reading is stopped only while the carry is at its limit or the
- * exchange is blocked. */
+/* feed() is the only read loop. It passes bytes to the parser, or to the body of the
+ * current exchange. Bytes that neither takes wait in `carry`. The loop continues when an
+ * exchange ends inside it, so pipelined requests do not recurse. Reading pauses only while
+ * `carry` is at its limit or the exchange is blocked. */
 #include "node/proxy/downstream/client.h"
 
 #include "model/kinds/kind_listener.h"
@@ -120,13 +117,14 @@ static enum conn_result send_answer(struct downstream *downstream,
     struct client *client = client_of_downstream(downstream);
     unsigned count;
     uv_buf_t *bufs = send_vec_frame(send_vec, &count);
-    /* Who is told to stay away waits behind others next time; a proxy speaks for many. */
+    /* A rejected client is read in the slow lane next time, unless it is a trusted
+     * proxy. */
     if (downstream->exchange != NULL &&
         reason_shuts_out((enum reason)downstream->exchange->reason))
         client->conn.is_suspect = !header_rewrite_is_trusted(downstream);
     if (client->half_close == HALF_CLOSE_TIMED && count > 0)
         client->half_close = HALF_CLOSE_ANSWERED;
-    if (count == 0) /* the end of a body whose length was told */
+    if (count == 0) /* the end of a body with a Content-Length */
         return downstream->type->is_writing(downstream) ? CONN_QUEUED : CONN_SENT;
     if (send_vec_is_whole(send_vec) && downstream->exchange != NULL &&
         downstream->exchange->body_done)
@@ -142,7 +140,7 @@ static bool is_writing(const struct downstream *downstream)
     return conn_is_writing(&client->conn);
 }
 
-/* Our side is done; what the client still sends is read and dropped for a while. */
+/* A lingering close: further input is read and discarded for a while. */
 void client_end(struct client *client)
 {
     h2_session_close(client->session);
@@ -207,7 +205,7 @@ static void keep(struct client *client, struct slice data)
         client_close(client); /* out of memory */
 }
 
-/* Returns false when no more can be done with what there is. */
+/* Returns false if the available bytes allow no more progress. */
 static bool parse(struct client *client, struct slice *data)
 {
     struct worker *worker = client->downstream.worker;
@@ -224,7 +222,7 @@ static bool parse(struct client *client, struct slice *data)
                          *data, &message, &rest);
     if (result == H1_MORE) {
         *data = (struct slice){NULL, 0};
-        client->conn.is_suspect |= client->state == CLIENT_HEAD; /* it drips */
+        client->conn.is_suspect |= client->state == CLIENT_HEAD; /* a slow sender */
         if (client->state != CLIENT_HEAD) {
             client->state = CLIENT_HEAD;
             deadline_set(&client->deadline, core_after(worker, config->header_timeout_ms));
@@ -288,7 +286,7 @@ static void feed(struct client *client, struct slice data)
     keep(client, data);
 }
 
-/* Reads on if there is room for it. */
+/* Pauses or resumes reading, depending on the buffered input. */
 static void set_reading(struct client *client)
 {
     if (client->conn.has_fin || client->downstream.is_at_end)
@@ -298,8 +296,8 @@ static void set_reading(struct client *client)
         return;
     const struct exchange *exchange = client->downstream.exchange;
     bool body_waits = exchange != NULL && !exchange->body_done;
-    /* Requests sent ahead are held too; the first bytes of one are read, since with them
-     * comes the end of a client that has gone. */
+    /* Backpressure applies to pipelined requests too. Their first bytes are still read, to
+     * notice a client that has closed. */
     conn_set_bulk(&client->conn, client->session == NULL && exchange != NULL &&
                                      !exchange->body_discard &&
                                      (body_waits || client->carry != NULL));
@@ -327,7 +325,7 @@ static bool has_cut_upload(const struct client *client)
            exchange->phase == PHASE_UPLOAD && !exchange->body_done;
 }
 
-/* Goes on with what was kept. */
+/* Continues with the buffered input. */
 static void resume(struct client *client)
 {
     if (client->is_feeding || !client->conn.is_open)
@@ -336,7 +334,7 @@ static void resume(struct client *client)
         feed(client, slice_from(block_slice(client->carry), client->carry_at));
     struct exchange *exchange = client->downstream.exchange;
     if (client->downstream.is_at_end && client->carry == NULL && exchange != NULL &&
-        exchange->phase == PHASE_TUNNEL) /* the end may have come before there was one */
+        exchange->phase == PHASE_TUNNEL) /* the EOF may have preceded the tunnel */
         tunnel_client_ended(exchange);
     else if (has_cut_upload(client))
         upload_abort(exchange, REASON_CLIENT_CLOSED);
@@ -437,13 +435,14 @@ static void on_hung_up(struct conn *conn, bool has_failed)
         client_time_watch_half_close(client);
 }
 
-/* With prior knowledge: whether all of it is the client's preface, so far. */
+/* HTTP/2 with prior knowledge: whether the bytes so far match the client preface. */
 static bool is_preface(struct slice data)
 {
     return slice_starts_with(H2_PREFACE, slice_sub(data, 0, H2_PREFACE.size));
 }
 
-/* The first bytes: HTTP/2, or too few to tell; else false. */
+/* Detects HTTP/2 from the first bytes. Returns false if the caller must still process
+ * `data` as HTTP/1. */
 static bool begins_http2(struct client *client, struct slice data)
 {
     const struct runtime_config_listener *config = client->peer.listener->config;
@@ -506,8 +505,7 @@ static void receive(struct client *client, struct slice data)
     set_reading(client);
 }
 
-/* The first byte of the Listener's own protocol is next; true where it is HTTP, which
- * waits for that byte. */
+/* Starts the Listener's own protocol. Returns true for HTTP, which waits for input. */
 static bool begins_http(struct client *client)
 {
     const struct runtime_config_listener *config = client->peer.listener->config;
@@ -523,7 +521,7 @@ static bool begins_http(struct client *client)
     return false;
 }
 
-/* TLS begins here, where the Listener has it. */
+/* Starts TLS if the Listener uses it. */
 static bool begin_tls(struct client *client)
 {
     const struct runtime_config_listener *config = client->peer.listener->config;
@@ -535,7 +533,7 @@ static bool begin_tls(struct client *client)
 static void read_hello(struct client *client, struct slice data)
 {
     tls_passthrough_take(client, data);
-    if (client->state == CLIENT_EXCHANGE) /* more than the carry may hold has come */
+    if (client->state == CLIENT_EXCHANGE) /* the carry may be over its limit */
         set_reading(client);
 }
 
@@ -549,7 +547,7 @@ static void take(struct client *client, struct slice data)
         client_time_linger(client);
 }
 
-/* What came behind the preface, as if it was read just now. */
+/* Processes the bytes after the PROXY protocol header as if they had just been read. */
 static void begin_behind(struct client *client, struct slice data)
 {
     bool is_tls = client->peer.listener->config->tls != NULL;
@@ -620,7 +618,7 @@ static void on_secured(struct conn *conn, int error)
 
     if (certificate != NULL) {
         client->peer.client_cert = client_cert_new(certificate);
-        if (client->peer.client_cert == NULL) /* nobody is let in as nobody */
+        if (client->peer.client_cert == NULL) /* never treat it as anonymous */
             error = UV_ENOMEM;
     }
     if (error == 0 && !revocation_admit_handshake(client))
@@ -648,7 +646,7 @@ static const struct conn_events events = {.read = on_read,
                                           .hung_up = on_hung_up,
                                           .closed = on_closed};
 
-/* ---- the beginning ---- */
+/* ---- opening ---- */
 
 void client_open(struct acceptor *acceptor, int fd)
 {

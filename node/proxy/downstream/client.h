@@ -1,9 +1,7 @@
-/* A client's connection: reads requests, one at a time and in order, and takes
- * the bytes of answers.
- *
- * Idle it holds no buffer. What is read and cannot be used yet (requests sent
- * ahead, a body the upstream is too slow for) waits in one block, and at a
- * limit reading stops. The worker's thread only. */
+/* A client connection. It reads HTTP/1 requests one at a time, in order, and sends their
+ * responses. An idle connection holds no buffer. Input that cannot be used yet (pipelined
+ * requests, or a body for a slow upstream) waits in one block, and reading pauses at a
+ * limit. The worker's thread only. */
 #ifndef GW_NODE_PROXY_DOWNSTREAM_CLIENT_H
 #define GW_NODE_PROXY_DOWNSTREAM_CLIENT_H
 
@@ -13,7 +11,7 @@
 
 struct h2_session;
 
-/* Requests sent ahead: above this nothing more is read. */
+/* Reading pauses at this many buffered bytes of pipelined requests. */
 #define CLIENT_CARRY_BYTES ((size_t)16 << 10)
 /* After a response that ends the connection, input is read and discarded for this long, so
  * that no reset overtakes the response. */
@@ -30,7 +28,7 @@ enum client_state {
     CLIENT_LINGER
 };
 
-/* A FIN does not tell whether the client has closed or only stopped sending. */
+/* A FIN does not show whether the client has closed or only stopped sending. */
 enum client_half_close {
     HALF_CLOSE_NONE,
     HALF_CLOSE_TIMED,   /* the request is cancelled unless a response comes in time */
@@ -47,35 +45,35 @@ struct client {
     struct deadline deadline;
     struct h2_session *session; /* HTTP/2; NULL: HTTP/1. Owned */
     struct head_reader head_reader;
-    struct block *hello;      /* its parser, of a hello in pieces; owned */
+    struct block *hello;      /* the parser of an incomplete ClientHello; owned */
     struct block *carry;      /* read ahead; owned */
-    size_t carry_at;          /* from here on it is unused */
+    size_t carry_at;          /* offset of the first unprocessed byte */
     uint64_t linger_until_ms; /* the latest end of a lingering close; 0: not extended */
     uint64_t served;
-    struct min_body_rate pace;      /* of the body under way */
+    struct min_body_rate pace;      /* of the current request body */
     struct conn_limit_place *place; /* NULL: not counted */
     uint8_t state;                  /* enum client_state */
     uint8_t half_close;             /* enum client_half_close */
-    bool is_feeding;                /* client_feed is on the stack */
+    bool is_feeding;                /* feed() is on the stack */
     bool is_fresh;                  /* its first bytes may begin HTTP/2 */
-    /* HTTP/2 that is told to go. It opens windows while it reads, to which a closed socket
-     * answers by a reset, and drops what it has not sent: so it stays until that has gone.
-     */
+    /* An HTTP/2 client that was sent GOAWAY. It sends WINDOW_UPDATE while it reads. A
+     * closed socket would reply with a reset and drop unsent data, so the socket stays open
+     * until all is sent. */
     bool is_seen_out;
-    bool is_untold; /* an answer that did not say close has ended since a drain began */
+    bool is_untold; /* a response without `Connection: close` ended during a drain */
 };
 
 /* Takes the descriptor. */
 void client_open(struct acceptor *acceptor, int fd);
-/* Bytes as they are. CONN_QUEUED: exchange_drained follows. */
+/* Sends bytes without framing. After CONN_QUEUED, exchange_drained follows. */
 enum conn_result client_send(struct client *client, uv_buf_t *bufs, unsigned count);
-/* Ends with a reset, so that no answer cut short is taken for whole. */
+/* Closes with a reset, so that a truncated response does not look complete. */
 void client_abort(struct client *client);
-/* Ends quietly: after a whole answer, or while idle. */
+/* Closes normally: after a complete response, or while idle. */
 void client_close(struct client *client);
-/* Ends once what is queued has gone; what still comes is read and dropped. */
+/* Closes once the queue is sent. Further input is read and discarded. */
 void client_end(struct client *client);
-/* Frees the kept ones; after all handles are gone. */
+/* Frees the clients that are kept for reuse, after all handles are closed. */
 void client_free_all(struct worker *worker);
 
 #endif

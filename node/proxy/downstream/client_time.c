@@ -1,5 +1,5 @@
-/* What a deadline that has passed means is told by the client's state: nothing is kept
- * about why it was set. */
+/* The client's state determines what an expired deadline means. The reason for which it was
+ * set is not stored. */
 #include "node/proxy/downstream/client_time.h"
 
 #include "node/proxy/downstream/h2_session.h"
@@ -81,8 +81,8 @@ void client_time_linger(struct client *client)
                  due_ms < client->linger_until_ms ? due_ms : client->linger_until_ms);
 }
 
-/* Where a drain began behind the head of an answer, the next one tells the client; but
- * that is not waited for as long as ever. */
+/* If a drain began after a response's head was sent, the next response announces the close.
+ * The wait for that request is shorter than the usual idle timeout. */
 static uint64_t idle_due_ms(const struct client *client)
 {
     const struct worker *worker = client->downstream.worker;
@@ -106,7 +106,7 @@ void client_time_watch_idle(struct client *client)
 
 void client_time_dismiss(struct client *client)
 {
-    /* Fresh from the queue: it has its header timeout to say something. */
+    /* A newly accepted client has its header timeout to send a request. */
     if (client->state != CLIENT_IDLE || client->served == 0)
         return;
     if (client->is_untold)

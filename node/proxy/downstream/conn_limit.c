@@ -1,5 +1,5 @@
-/* Connections are counted per Listener in a shared counter, and per client address in the
- * ledger's table. Handshakes are counted in the node's table of rates. */
+/* Connections are counted per Listener in a shared counter, and per client address in a
+ * shared table. Handshakes are counted in the node's table of rates. */
 #include "node/proxy/downstream/conn_limit.h"
 
 #include "base/hash.h"
@@ -68,7 +68,7 @@ void conn_limit_free_all(struct worker *worker)
     }
 }
 
-/* A number that tells clients apart: of IPv6 the network. */
+/* Computes a key for the client: its IPv4 address or its IPv6 /64. */
 static bool client_of(int fd, const struct cidr_set *trusted, uint64_t *ret_client)
 {
     struct address address;

@@ -37,13 +37,13 @@ enum conn_limit_limit {
 
 /* Frees the objects that the worker keeps for reuse. */
 void conn_limit_free_all(struct worker *worker);
-/* False: refused; the descriptor is closed. *ret_place goes to conn_limit_leave when the
- * connection ends. */
+/* Returns false and closes the descriptor if the connection is rejected. Pass *ret_place to
+ * conn_limit_leave when the connection ends. */
 bool conn_limit_admits(struct acceptor *acceptor, int fd,
                        struct conn_limit_place **ret_place);
-/* NULL is fine. */
+/* Accepts NULL. */
 void conn_limit_leave(struct worker *worker, struct conn_limit_place *place);
-/* A limit of the Listener ended a connection, or kept one out. */
+/* Counts a connection that a limit closed or rejected. */
 void conn_limit_count(struct acceptor *acceptor, enum conn_limit_limit limit);
 
 #endif

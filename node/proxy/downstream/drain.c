@@ -1,6 +1,6 @@
-/* A connection that looks idle may have a request on its way, so within the
- * delay none is closed: it is told with its next answer. One that was silent for
- * all of the delay is closed when the sockets are. */
+/* A connection that looks idle may have a request in transit, so none is closed during the
+ * delay. Its next response announces the close. A connection that was idle for the whole
+ * delay is closed with the listening sockets. */
 #include "node/proxy/downstream/drain.h"
 
 #include "node/proxy/downstream/client_time.h"

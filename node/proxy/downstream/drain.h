@@ -1,7 +1,7 @@
-/* Draining: answers say `Connection: close` at once, sockets close after the
- * delay, and control is told when the last client is gone or the wait is over.
- * Where others accept from the same sockets they close at once; clients have the
- * delay all the same. */
+/* Drains a worker. Responses carry `Connection: close` at once, and the listening sockets
+ * close after the delay. The control thread is notified when the last client is gone or the
+ * wait is over. If others accept from the same sockets, they close at once, but clients
+ * still get the delay. The worker's thread only. */
 #ifndef GW_NODE_PROXY_DOWNSTREAM_DRAIN_H
 #define GW_NODE_PROXY_DOWNSTREAM_DRAIN_H
 

@@ -152,7 +152,7 @@ void h2_flood_count_frame(struct h2_session *session, uint32_t size, uint8_t typ
         break;
     case NGHTTP2_WINDOW_UPDATE:
     case NGHTTP2_PRIORITY:
-    case NGHTTP2_PRIORITY_UPDATE: /* browsers may say so once more for each request */
+    case NGHTTP2_PRIORITY_UPDATE: /* browsers may send one more per request */
         if (session->window_grants > 0)
             session->window_grants--;
         else

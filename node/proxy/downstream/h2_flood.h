@@ -11,8 +11,8 @@
 
 /* Ends the connection because it exceeded a limit. */
 void h2_flood_end_session(struct h2_session *session, enum h2_excess excess);
-/* A stream was reset by the client, or because of what it did: a server that resets is
- * made to work as much (CVE-2023-44487, CVE-2025-8671). */
+/* Counts a stream reset that the client sent or provoked. Both cost the server the same
+ * work (CVE-2023-44487, CVE-2025-8671). */
 void h2_flood_count_reset(struct h2_session *session);
 /* Frames of closed streams up to `id` are ignored instead of ending the connection. */
 void h2_flood_tolerate_up_to(struct h2_session *session, int32_t id);

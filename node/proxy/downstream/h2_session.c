@@ -1,9 +1,6 @@
-/* Frames.
- *
- * nghttp2 is not to be entered twice, nor freed while it is on the stack, and what an
- * exchange does may happen in its callbacks: so they only submit, and the flush comes
- * at the end of the turn (worker.c), when requests that came together have answers
- * that go together. */
+/* nghttp2 is not reentrant, and must not be freed while it is on the stack. Exchanges may
+ * run inside its callbacks, so they only submit frames. The flush follows at the end of the
+ * turn (worker.c), which also sends the responses of simultaneous requests together. */
 #include "node/proxy/downstream/h2_session.h"
 
 #include "node/proxy/downstream/h2_flood.h"
@@ -20,7 +17,7 @@
 
 #define FRAME_HEADER 9u
 
-/* ---- frames that come ---- */
+/* ---- incoming frames ---- */
 
 static int on_begin_headers(nghttp2_session *nghttp2, const nghttp2_frame *frame,
                             void *user_data)
@@ -70,7 +67,7 @@ static int on_frame(nghttp2_session *nghttp2, const nghttp2_frame *frame, void *
         return 0;
     if (frame->hd.type == NGHTTP2_PING && (frame->hd.flags & NGHTTP2_FLAG_ACK) != 0 &&
         session->going == H2_TOLD) {
-        /* It has read the notice: what it sent before that has come too. */
+        /* The client has read the GOAWAY notice, so all its earlier frames have arrived. */
         session->going = H2_GOES;
         nghttp2_submit_goaway(nghttp2, NGHTTP2_FLAG_NONE,
                               nghttp2_session_get_last_proc_stream_id(nghttp2),
@@ -125,8 +122,8 @@ static bool was_reset(const struct h2_session *session, int32_t id)
     return false;
 }
 
-/* RFC 9113 §5.1: on a stream that the client has ended nothing may come; nghttp2 would
- * pass over it. */
+/* RFC 9113 §5.1 forbids frames on a stream that the client has ended. nghttp2 would ignore
+ * them. */
 static void check_frame(struct h2_session *session, int32_t id)
 {
     if (id > session->highest_id || id == 0)
@@ -174,7 +171,7 @@ static int on_stream_close(nghttp2_session *nghttp2, int32_t id, uint32_t error_
     return 0;
 }
 
-/* ---- frames that go ---- */
+/* ---- outgoing frames ---- */
 
 /* Whether the client caused a reset with this code. Refusals are already counted. */
 static bool is_provoked(uint32_t error_code)
@@ -220,14 +217,14 @@ static int on_send_data(nghttp2_session *nghttp2, nghttp2_frame *frame,
     struct h2_stream *stream = source->ptr;
     (void)nghttp2, (void)frame;
     if (H2_OUT_BYTES - worker->h2_server.out_size < 9 + size)
-        return NGHTTP2_ERR_WOULDBLOCK; /* once there is room */
+        return NGHTTP2_ERR_WOULDBLOCK; /* retried after the buffer is written */
     char *to = worker->h2_server.out + worker->h2_server.out_size;
     memcpy(to, header, 9);
     worker->h2_server.out_size += 9 + h2_stream_take(stream, to + 9, size);
     return 0;
 }
 
-/* What was gathered, to the connection. */
+/* Writes the collected frames to the connection. */
 static bool write_out(struct h2_session *session)
 {
     struct worker *worker = h2_session_worker(session);
@@ -267,17 +264,17 @@ static bool gather_frames(struct h2_session *session)
             worker->h2_server.out_size += (size_t)size;
             continue;
         }
-        /* Nothing more, or no room for the next frame of data. */
+        /* No more frames, or the next DATA frame does not fit. */
         if (worker->h2_server.out_size == 0)
             return true;
         if (!write_out(session))
             return false;
         if (conn_is_writing(&session->client->conn))
-            return true; /* the rest once it is not */
+            return true; /* the rest follows when it drains */
     }
 }
 
-/* Exchanges whose streams have room again. */
+/* Resumes exchanges whose stream buffers have drained. */
 static void wake(struct h2_session *session)
 {
     list_each (&session->waiting, link) {
@@ -300,7 +297,8 @@ static void flush(struct h2_session *session)
         if (!list_is_empty(&session->waiting))
             wake(session);
     }
-    /* After the notice it wants no more, though the client may not know of it yet. */
+    /* After the GOAWAY notice nghttp2 looks finished, but the client may not have seen
+     * it. */
     if (session->going != H2_TOLD && !nghttp2_session_want_read(session->nghttp2) &&
         !nghttp2_session_want_write(session->nghttp2)) {
         session->going = H2_ENDING;
@@ -329,7 +327,7 @@ void h2_session_drained(struct h2_session *session)
     flush(session);
 }
 
-/* False: the session is gone, or ends. */
+/* Returns false if the session is closed or ending. */
 static bool feed(struct h2_session *session, struct slice data)
 {
     if (data.size == 0)
@@ -347,8 +345,8 @@ static bool feed(struct h2_session *session, struct slice data)
     return session->going != H2_ENDING;
 }
 
-/* Follows the frames, to count each, and to look at those that belong to a stream once
- * nghttp2 has had all before them. */
+/* Tracks frame boundaries, to count each frame. DATA and HEADERS frames are checked once
+ * nghttp2 has processed everything before them. */
 void h2_session_receive(struct h2_session *session, struct slice data)
 {
     size_t at = 0, fed = 0;
@@ -392,8 +390,8 @@ void h2_session_receive(struct h2_session *session, struct slice data)
 
 /* ---- time ---- */
 
-/* The first head, or one that has begun: it must be whole by its time, however often
- * bytes of it come. */
+/* Whether the header timeout applies: to the first header block, or to an incomplete one.
+ * Further bytes do not extend it. */
 static bool awaits_head(const struct h2_session *session)
 {
     return session->in_head != NULL || session->highest_id == 0;
@@ -481,9 +479,9 @@ void h2_session_due(struct h2_session *session, uint64_t now_ms)
         look_for_stalls(session, now_ms);
     } else if (session->stream_count > 0 &&
                !(awaits_head(session) && session->head_due_ms <= now_ms)) {
-        h2_session_rearm(session); /* it came in this turn, whose flush is still to come */
+        h2_session_rearm(session); /* a stream began in this turn, before the flush */
     } else {
-        /* Idle too long, or a head that does not end, or does not come at all. */
+        /* The idle timeout or the header timeout has expired. */
         conn_limit_count(acceptor_of(&session->client->peer),
                          awaits_head(session) ? CONN_LIMIT_HEADER_TIMEOUT
                                               : CONN_LIMIT_IDLE);
@@ -508,7 +506,7 @@ void h2_session_drain(struct h2_session *session)
     h2_session_wants_flush(session);
 }
 
-/* ---- the beginning and the end ---- */
+/* ---- opening and closing ---- */
 
 bool h2_session_open(struct client *client)
 {
@@ -602,7 +600,7 @@ bool h2_session_start_worker(struct worker *worker)
     calls = worker->h2_server.callbacks;
     nghttp2_session_callbacks_set_on_begin_headers_callback(calls, on_begin_headers);
     nghttp2_session_callbacks_set_on_header_callback(calls, on_header);
-    /* Else it would be left out, and the request go on. */
+    /* Otherwise nghttp2 would drop an invalid header and continue the request. */
     nghttp2_session_callbacks_set_on_invalid_header_callback(calls, on_header);
     nghttp2_session_callbacks_set_on_frame_recv_callback(calls, on_frame);
     nghttp2_session_callbacks_set_on_data_chunk_recv_callback(calls, on_data);

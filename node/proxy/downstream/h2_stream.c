@@ -65,7 +65,7 @@ static void consume(struct h2_stream *stream, size_t size)
     open_window(&stream->window);
 }
 
-/* The stream is over, and will have no window. */
+/* Returns a closed stream's share of the connection's window. */
 static void forget_window(struct h2_stream *stream)
 {
     release_window(stream);
@@ -75,7 +75,8 @@ static void forget_window(struct h2_stream *stream)
     stream->owed = 0;
 }
 
-/* Nobody takes the rest: the connection's window opens for others, the stream's not. */
+/* Discards the buffered body. The connection's window reopens, but the stream's does
+ * not. */
 static void drop_carry(struct h2_stream *stream)
 {
     struct block *block;
@@ -130,14 +131,14 @@ static void give(struct h2_stream *stream, struct slice *data)
     consume(stream, before - data->size);
 }
 
-/* What was kept, then the end. */
+/* Passes the buffered body to the exchange, and then its end. */
 static void feed(struct h2_stream *stream)
 {
     if (stream->is_feeding)
         return;
     stream->is_feeding = true;
     while (stream->carry != NULL && takes_body(stream)) {
-        /* Taken out meanwhile: the exchange may end, and with it all that is kept. */
+        /* Unlinked meanwhile: the exchange may end, which frees the chain. */
         struct block *block = stream->carry;
         struct slice data = slice_from(block_slice(block), stream->carry_at);
         const size_t withheld = stream->awaits_end && block->next == NULL ? 1 : 0;
@@ -170,7 +171,7 @@ static void feed(struct h2_stream *stream)
     stream->is_feeding = false;
 }
 
-/* ---- how fast it comes ---- */
+/* ---- the body rate ---- */
 
 /* The client could not send: the stream's window is held by the upstream, or the
  * connection's by other streams. */
@@ -189,8 +190,7 @@ static void begin_window(struct h2_stream *stream, uint64_t now_ms)
                  now_ms + min_body_rate_window_ms(config_of(stream)->body_grace_ms));
 }
 
-/* A call of gRPC may well have nothing to say for a while: `idle` and its own deadline
- * bound that. */
+/* A gRPC stream may be silent for a while. `idle` and its own deadline limit that. */
 static void watch_body(struct h2_stream *stream)
 {
     const struct exchange *exchange = stream->downstream.exchange;
@@ -234,8 +234,9 @@ void h2_stream_data(struct h2_stream *stream, struct slice data)
 {
     struct exchange *exchange = stream->downstream.exchange;
     min_body_rate_add(&stream->pace, data.size);
-    /* With the last byte of its length the upstream acts on a request, which one byte more
-     * makes malformed (RFC 9113 §8.1.1). So the last piece waits, at the cost of a copy. */
+    /* The upstream acts on a request once it has Content-Length bytes, but one more byte
+     * would make the request malformed (RFC 9113 §8.1.1). So the last piece waits for
+     * END_STREAM, at the cost of a copy. */
     if (stream->length_left > 0 && data.size <= stream->length_left) {
         stream->length_left -= data.size;
         stream->awaits_end = stream->length_left == 0;

@@ -12,7 +12,7 @@ static ssize_t read_answer(nghttp2_session *nghttp2, int32_t id, uint8_t *buf,
 static void fill(nghttp2_nv *to, const struct h2_field *from, size_t count)
 {
     for (size_t i = 0; i < count; i++) {
-        /* A value of its own each time is no use in the client's table. */
+        /* A value that is unique per response would waste the HPACK table. */
         bool is_once =
             from[i].name.size == 12 && memcmp(from[i].name.data, "x-request-id", 12) == 0;
         to[i] = (nghttp2_nv){
@@ -57,8 +57,8 @@ static bool submit_trailers(struct h2_stream *stream)
     return nghttp2_submit_trailer(nghttp2_of(stream), stream->id, values, count) == 0;
 }
 
-/* nghttp2 asks for up to `length` bytes that the windows let go; they are copied where
- * its frame is (h2_session.c). */
+/* nghttp2 asks for up to `length` bytes, as the windows allow. h2_session.c copies them
+ * when it writes the frame. */
 static ssize_t read_answer(nghttp2_session *nghttp2, int32_t id, uint8_t *buf,
                            size_t length, uint32_t *flags, nghttp2_data_source *source,
                            void *user_data)
@@ -124,7 +124,7 @@ static bool append(struct h2_stream *stream, struct slice data)
             size_t size = data.size < BLOCK_LARGE ? data.size : BLOCK_LARGE;
             struct block *block = block_take(blocks, size);
             if (block == NULL)
-                return false; /* the stream is reset, and gives all back */
+                return false; /* the reset that follows frees everything */
             if (last == NULL)
                 stream->out = block;
             else
@@ -139,7 +139,7 @@ static bool append(struct h2_stream *stream, struct slice data)
     return true;
 }
 
-/* Of a gathered end, the lines of trailers. */
+/* Keeps the trailer lines from the end of a chunked body. */
 static bool keep_lines(struct h2_stream *stream, struct slice end)
 {
     if (end.size <= CHUNKED_LAST.size)

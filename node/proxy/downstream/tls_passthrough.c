@@ -1,6 +1,6 @@
-/* A hello that is whole in one read, as nearly all are, is parsed on the stack; only
- * between the reads of one in pieces does the parser take a block. The bytes themselves
- * are copied once, since they wait for the upstream's connection anyway. */
+/* Nearly every ClientHello arrives in one read, and is parsed on the stack. The parser
+ * needs a block only between the reads of a fragmented one. The bytes are copied once,
+ * since they must wait for the upstream connection anyway. */
 #include "node/proxy/downstream/tls_passthrough.h"
 
 #include "net/tls/client_hello.h"

@@ -1,7 +1,7 @@
-/* A chain of blocks, by their `next`. */
+/* The body is a chain of blocks, linked by `next`. */
 #include "node/proxy/io/body_buffer.h"
 
-/* Where more goes: the last block, or a new one behind it when that is full. */
+/* Appends a new block to the chain if the last one is full. */
 static bool make_room(struct body_buffer *held, struct buffer_pool *blocks)
 {
     if (held->size < BODY_BUFFER_RUN_BYTES || held->last->size < BODY_BUFFER_RUN_BYTES)
@@ -22,7 +22,7 @@ bool body_buffer_add(struct body_buffer *held, struct buffer_pool *blocks,
             return false;
         size_t used = held->last == NULL ? 0 : held->last->size;
         struct slice part = slice_sub(bytes, 0, BODY_BUFFER_RUN_BYTES - used);
-        bool is_alone = held->first == held->last; /* only that one grows by moving */
+        bool is_alone = held->first == held->last; /* only a single block grows by moving */
         if (!block_append(blocks, &held->last, part))
             return false;
         if (is_alone)

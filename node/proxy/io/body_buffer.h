@@ -1,9 +1,8 @@
-/* What is held of a request's body: because it cannot be sent yet, or so that it can be
- * sent again.
+/* A buffered request body: one that cannot be sent yet, or is kept for a retry.
  *
- * The first run of bytes grows to BODY_BUFFER_RUN_BYTES, which is all there is before a
- * connection and by default; what a policy has kept beyond that stands in further runs, so
- * that none is ever moved. Sent again, each goes when the one before has gone. The worker's
+ * The first block grows to BODY_BUFFER_RUN_BYTES. That is the limit while there is no
+ * upstream connection, and the default for retries. A policy that keeps more gets further
+ * blocks, which are never moved. A retry sends one block after the other. The worker's
  * thread only. */
 #ifndef GW_NODE_PROXY_IO_BODY_BUFFER_H
 #define GW_NODE_PROXY_IO_BODY_BUFFER_H
@@ -14,21 +13,22 @@
 
 struct body_buffer {
     struct block *first, *last; /* owned chain; NULL: nothing */
-    struct block *next;         /* still to be sent in this attempt; NULL: all went */
+    struct block *next; /* the next block to send in this attempt; NULL: all are sent */
     size_t size;
-    /* Instead of the chain: a whole body where it was read. Most have left by the end of
-     * their batch, and are never copied. */
+    /* Used instead of the chain: a whole body, borrowed from the read buffer. Most bodies
+     * are sent by the end of their batch, and are never copied. */
     const char *lent;
     struct conn_loan loan;
 };
 
-/* False: no memory, and then some of it may be missing. */
+/* Returns false if out of memory. Some of the bytes may then be missing. */
 bool body_buffer_add(struct body_buffer *held, struct buffer_pool *blocks,
                      struct slice bytes);
-/* Its loan is due. False: no memory, and nothing is held. */
+/* Copies a borrowed body when its loan is due. Returns false if out of memory; the buffer
+ * is then empty. */
 bool body_buffer_copy_lent(struct body_buffer *held, struct buffer_pool *blocks);
 void body_buffer_drop(struct body_buffer *held, struct buffer_pool *blocks);
-/* Begins anew with the first run; the next one each time, while there is a `next`. */
+/* Starts again at the first block. Call body_buffer_take() until `next` is NULL. */
 static inline void body_buffer_rewind(struct body_buffer *held)
 {
     held->next = held->first;

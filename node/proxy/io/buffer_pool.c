@@ -1,11 +1,11 @@
-/* Five sizes, a free list each. A request of ordinary size needs none. */
+/* There is one free list for each of five sizes. An ordinary request needs no block. */
 #include "node/proxy/io/buffer_pool.h"
 
 #include <stdlib.h>
 
 static const size_t sizes[BUFFER_POOL_SIZES] = {BLOCK_TINY, BLOCK_SMALL, BLOCK_MEDIUM,
                                                 BLOCK_LARGE, BLOCK_HUGE};
-/* Kept at most: 0.5, 4, 4, 8.5 and 4.5 MiB per worker. */
+/* The most free blocks that are kept: 0.5, 4, 4, 8.5 and 4.5 MiB per worker. */
 static const unsigned kept[BUFFER_POOL_SIZES] = {1024, 1024, 256, 128, 32};
 
 void buffer_pool_init(struct buffer_pool *blocks)

@@ -1,7 +1,7 @@
-/* Runs of bytes of a few sizes, kept for the next use: what a worker holds
- * bytes in that it cannot pass on at once. Once warm, taking one allocates
- * nothing. The kept ones are limited per size, the ones in use by who takes
- * them. One per worker, its thread only. */
+/* A pool of reusable blocks in a few sizes, for bytes that a worker cannot pass on at once.
+ * Once the pool is warm, taking a block does not allocate. The number of free blocks is
+ * limited per size. The owner limits the blocks in use. Each worker has one pool, which
+ * only its thread may use. */
 #ifndef GW_NODE_PROXY_IO_BUFFER_POOL_H
 #define GW_NODE_PROXY_IO_BUFFER_POOL_H
 
@@ -11,7 +11,7 @@
 #define BLOCK_TINY        ((size_t)512)
 #define BLOCK_SMALL       ((size_t)4 << 10)
 #define BLOCK_MEDIUM      ((size_t)16 << 10)
-/* A read of 64 KiB and what its framing adds. */
+/* A read of 64 KiB plus its framing. */
 #define BLOCK_LARGE ((size_t)68 << 10)
 #define BLOCK_HUGE  ((size_t)144 << 10)
 
@@ -19,7 +19,7 @@ struct block {
     struct block *next; /* of the free list, or of the holder's chain */
     size_t size;        /* bytes in it */
     size_t capacity;
-    unsigned number; /* which size */
+    unsigned number; /* the size class */
     char data[];
 };
 
@@ -28,8 +28,8 @@ struct buffer_pool {
     unsigned free_count[BUFFER_POOL_SIZES];
     uint64_t allocated; /* calls of malloc so far */
     size_t used_bytes;  /* capacity of the blocks taken */
-    size_t limit_bytes; /* of those; 0: none */
-    uint64_t denied;    /* for the limit */
+    size_t limit_bytes; /* the limit of used_bytes; 0: none */
+    uint64_t denied;    /* blocks denied because of the limit */
 };
 
 void buffer_pool_init(struct buffer_pool *blocks);
@@ -37,10 +37,10 @@ void buffer_pool_deinit(struct buffer_pool *blocks);
 /* An empty block of at least `capacity` bytes; NULL when that is above
  * BLOCK_HUGE, over the limit, or there is no memory. */
 struct block *block_take(struct buffer_pool *blocks, size_t capacity);
-/* NULL is fine. */
+/* Returns a block to the pool. Accepts NULL. */
 void block_give(struct buffer_pool *blocks, struct block *block);
-/* Appends, moving to a larger block where it must. False: above BLOCK_HUGE or no
- * memory; then nothing changed. *block may be NULL for none yet. */
+/* Appends, and moves to a larger block if necessary. *block may be NULL. Returns false and
+ * changes nothing above BLOCK_HUGE, or if out of memory. */
 bool block_append(struct buffer_pool *blocks, struct block **block, struct slice data);
 
 static inline struct slice block_slice(const struct block *block)

@@ -1,11 +1,9 @@
-/* TCP by descriptors: the poller says when, the system calls are ours.
+/* The poller reports readiness, and this file makes the system calls.
  *
- * A request costs its four payload system calls and no epoll_ctl: that is for going on
- * after back-pressure, and for remainders. recv and send on sockets cost less than the read
- * and write of libuv's streams, which go through the file layer.
- *
- * News comes once. So a flow that is told reads until a read is short, or no longer waits
- * to read, or asks again. */
+ * A request costs four system calls for its payload and no epoll_ctl, which is needed only
+ * after backpressure or a partial transfer. recv and send cost less than the read and write
+ * of libuv's streams, which go through the file layer. Events are edge-triggered. So a
+ * connection reads until a read is short, or stops reading, or re-arms the poller. */
 #include "node/proxy/io/conn.h"
 
 #include "base/path_denylist.h"
@@ -20,7 +18,7 @@
 #include <unistd.h>
 
 #define CONN_JOIN_BYTES 4096
-/* Whole buffers read in a row before others have their turn. */
+/* Full buffers that are read in a row before other connections get their turn. */
 #define CONN_READS 16
 
 static void go_on(struct backpressure_wait *wait);
@@ -44,12 +42,12 @@ void conn_adopt(struct conn *conn, int fd)
     conn->fd = fd;
     conn->io->socket_count++;
     conn->io->others_count +=
-        CONN_LANE_OTHERS; /* those who expire leave as fast as new ones come */
+        CONN_LANE_OTHERS; /* so expired connections leave as fast as new ones arrive */
     conn_uncork(conn);
 }
 
-/* Waits for what is due. Only more than before costs an epoll_ctl: news that nobody waits
- * for is dropped. */
+/* Polls for the events that are needed now. Only additional events cost an epoll_ctl:
+ * unwanted ones are ignored when they arrive. */
 static bool poll_on(struct conn *conn)
 {
     bool waits_to_write =
@@ -67,7 +65,7 @@ static bool poll_on(struct conn *conn)
     return true;
 }
 
-/* For what was told and is not done with. */
+/* Re-arms the poller for an event that was reported but not fully handled. */
 static bool poll_again(struct conn *conn)
 {
     conn->polled = 0;
@@ -136,7 +134,7 @@ static void drop_first(struct conn *conn)
     block_give(conn->io->blocks, block);
 }
 
-/* Whether that was the rest of the first block. */
+/* Returns whether the first block is now completely sent. */
 static bool advance(struct conn *conn, size_t sent)
 {
     conn->queue_at += sent;
@@ -161,8 +159,8 @@ bool conn_first(struct conn *conn, struct slice bytes)
     return block_append(conn->io->blocks, &conn->queue, bytes);
 }
 
-/* What the kernel does not take at once, which a new connection's does, stays in the
- * queue, so that all else comes behind it. Returns an errno. */
+/* A new connection normally accepts these bytes at once. Any remainder stays in the queue,
+ * ahead of all later data. Returns an errno value. */
 static int send_first(struct conn *conn)
 {
     ssize_t sent = write_alone(conn);
@@ -204,7 +202,7 @@ static void deliver(struct conn *conn, struct slice data, int error)
 
 static void go_on(struct backpressure_wait *wait)
 {
-    poll_on(container_of(wait, struct conn, turn)); /* failing, it stays as it is */
+    poll_on(container_of(wait, struct conn, turn)); /* a failure changes nothing */
 }
 
 static bool may_read(struct conn *conn)
@@ -252,12 +250,12 @@ void conn_has_read(struct conn *conn, struct transfer read)
         const bool is_short = (size_t)read.result < read.size;
         if (is_short || reads == CONN_READS) {
             if ((!is_short || conn->has_more) && conn->is_open)
-                poll_again(conn); /* of one in the set: that takes no memory */
+                poll_again(conn); /* needs no memory: it is already in the set */
             return;
         }
         read = read_alone(conn);
     }
-    /* An end comes again when he reads again, behind what he has yet to take. */
+    /* EOF is reported again when reading resumes, after the pending data. */
     if (read.result == -EAGAIN || (read.result == 0 && !conn->is_reading))
         return;
     conn->is_reading = false;
@@ -296,10 +294,10 @@ static void drained(struct conn *conn, int error)
         shutdown(conn->fd, SHUT_WR); /* close_notify has gone out */
     if (conn->tls == NULL || conn->tls->is_secured)
         conn->events->drained(conn, error);
-    /* else of a handshake: a failure shows when it is read */
+    /* a failed handshake write is noticed by the next read */
 }
 
-/* Bytes the kernel took, 0 when it is full, or a negative errno. */
+/* Returns the bytes that the kernel accepted, 0 if it is full, or a negative errno. */
 static ssize_t give(struct conn *conn, const uv_buf_t *bufs, unsigned count)
 {
     ssize_t sent;
@@ -318,7 +316,8 @@ static ssize_t give(struct conn *conn, const uv_buf_t *bufs, unsigned count)
     return errno == EAGAIN || errno == EWOULDBLOCK ? 0 : -errno;
 }
 
-/* Writes of the queue what the kernel takes; drops it, where `result` is a failure. */
+/* Writes as much of the queue as the kernel accepts. Drops the queue if `result` is an
+ * error. */
 static void write_queue(struct conn *conn, ssize_t result)
 {
     while (result >= 0 && conn->queue != NULL) {
@@ -327,7 +326,7 @@ static void write_queue(struct conn *conn, ssize_t result)
             break;
     }
     const int error = result < 0 && result != -EAGAIN ? (int)result : 0;
-    while (error != 0 && conn->queue != NULL) /* nobody will take it */
+    while (error != 0 && conn->queue != NULL) /* it can never be sent */
         drop_first(conn);
     poll_on(conn);
     if (conn->queue == NULL)
@@ -348,7 +347,7 @@ static bool queue_rest(struct conn *conn, struct block **place, const uv_buf_t *
 {
     const size_t rest = size_of(bufs, count) - sent;
     struct block *block = block_take(conn->io->blocks, rest);
-    if (block == NULL) { /* nothing may follow the gap, and who reads is to hear of it */
+    if (block == NULL) { /* nothing may follow the gap, and the reader must notice */
         conn->is_torn = true;
         shutdown(conn->fd, SHUT_RDWR);
         return false;
@@ -401,7 +400,7 @@ enum conn_result conn_send_whole(struct conn *conn, uv_buf_t *bufs, unsigned cou
                                  size_t *ret_sent)
 {
     const size_t size = size_of(bufs, count);
-    conn->may_put_off = size <= BLOCK_MEDIUM; /* TLS sends a large one in several runs */
+    conn->may_put_off = size <= BLOCK_MEDIUM; /* TLS sends a large one in several writes */
     enum conn_result result = conn_send(conn, bufs, count, ret_sent);
     conn->may_put_off = false;
     return result;
@@ -475,10 +474,10 @@ void conn_shutdown(struct conn *conn)
         shutdown(conn->fd, SHUT_WR);
 }
 
-/* ---- both ---- */
+/* ---- events and closing ---- */
 
-/* Of an error the calls say what it is. One that nobody is there to hear shows again when
- * somebody reads. */
+/* The next read or write reports the cause of an error. If neither is pending, the error is
+ * reported when reading resumes. */
 void conn_has_news(void *item, uint32_t events)
 {
     struct conn *conn = item;

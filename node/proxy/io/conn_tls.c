@@ -1,13 +1,11 @@
-/* OpenSSL between a socket and who uses the flow.
+/* OpenSSL runs between the socket and the connection's owner.
  *
- * OpenSSL is given a BIO that holds nothing: it reads from the bytes of the read
- * callback under way, all of which OpenSSL has taken when that returns (a record
- * that is not whole stays with it), and it writes behind the records gathered so
- * far, which never blocks. So no call has to be made again later, and OpenSSL
- * frees its own buffers whenever a record is done.
- *
- * The price is a copy more each way than a socket BIO has, of bytes that are in
- * the cache, against a system call less for every record but the first. */
+ * OpenSSL gets a BIO without a buffer. The BIO reads from the bytes of the current read
+ * callback, and OpenSSL consumes all of them (it keeps an incomplete record itself). The
+ * BIO appends output to the worker's buffer, which never blocks. So no call has to be
+ * repeated, and OpenSSL frees its buffers after each record. Compared with a socket BIO,
+ * this costs one more copy of cached bytes in each direction, and saves a system call for
+ * every record after the first. */
 #include "node/proxy/io/conn_tls.h"
 
 #include "net/tls/tls_alloc_cache.h"
@@ -20,7 +18,7 @@
 
 #define RECORD_BYTES ((size_t)16 << 10)
 #define PLAIN_BYTES  (CONN_TLS_READ_BYTES + RECORD_BYTES + 4096)
-/* What a relayed read of 64 KiB becomes fits, so it is one write. */
+/* Holds the records of a 64 KiB read, so that they need one write. */
 #define OUT_BYTES ((size_t)80 << 10)
 /* Renegotiations and post-handshake authentications between two sends to an upstream. */
 #define LATE_HANDSHAKES_MAX 4
@@ -33,7 +31,7 @@ static struct conn_tls *tls_of(BIO *bio)
     return BIO_get_data(bio);
 }
 
-/* Gives the records gathered to the kernel, or to the flow's queue. */
+/* Passes the collected records to the kernel, or to the connection's queue. */
 static enum conn_result flush(struct conn_tls *tls, size_t *ret_sent)
 {
     struct conn_tls_state *io = tls->io;
@@ -71,8 +69,8 @@ static int bio_write(BIO *bio, const char *data, size_t size, size_t *ret_size)
 
     BIO_clear_retry_flags(bio);
     for (size_t at = 0; at < size;) {
-        /* A failure shows again with the last records. Told of it, OpenSSL would read no
-         * more, and nobody would hear of the answer or the end that is still to come. */
+        /* A failure recurs with the last records. If OpenSSL saw it, it would stop reading,
+         * and a response or EOF that is still to come would be lost. */
         if (io->out_size == OUT_BYTES)
             flush(tls, NULL);
         size_t room = OUT_BYTES - io->out_size;
@@ -91,7 +89,7 @@ static long bio_control(BIO *bio, int command, long number, void *pointer)
     return command == BIO_CTRL_FLUSH ? 1 : 0;
 }
 
-/* ---- the desk ---- */
+/* ---- per-worker state ---- */
 
 bool conn_tls_state_init(struct conn_tls_state *io)
 {
@@ -264,7 +262,7 @@ void conn_tls_free(struct conn *conn)
     io->used_bytes -= tls->held.size;
     buffer_deinit(&tls->held);
     list_remove(&tls->waits);
-    /* Else OpenSSL takes the session for a bad one, for whoever shares it. */
+    /* Otherwise OpenSSL invalidates the session, which others may share. */
     SSL_set_shutdown(tls->ssl, SSL_SENT_SHUTDOWN | SSL_RECEIVED_SHUTDOWN);
     SSL_free(tls->ssl);
     tls->next_free = io->free;
@@ -281,8 +279,8 @@ static void tell_secured(struct conn *conn, int error)
         conn->events->read(conn, (struct slice){NULL, 0}, error);
 }
 
-/* OpenSSL's queue of errors is the thread's: what stays in it would be taken for an
- * error of the next connection. */
+/* OpenSSL's error queue is per thread. An error left in it would be attributed to the next
+ * connection. */
 static const char *take_failure(SSL *ssl)
 {
     unsigned long code = ERR_peek_last_error();
@@ -305,12 +303,12 @@ static void handshake_failed(struct conn *conn, int error)
     tell_secured(conn, error);
 }
 
-/* Goes on with it. True when it is done and the flow still open. */
+/* Continues the handshake. Returns true if it is complete and the connection is open. */
 static bool handshake(struct conn *conn)
 {
     struct conn_tls *tls = conn->tls;
     const bool has_spares =
-        tls_alloc_cache_use(false); /* of its hundreds of sizes few would fit */
+        tls_alloc_cache_use(false); /* few of its many sizes would fit */
     int rc = SSL_do_handshake(tls->ssl);
     tls_alloc_cache_use(has_spares);
     int why = rc == 1 ? SSL_ERROR_NONE : SSL_get_error(tls->ssl, rc);
@@ -321,8 +319,8 @@ static bool handshake(struct conn *conn)
         handshake_failed(conn, UV_EPROTO);
         return false;
     }
-    /* What a server of TLS 1.3 says last is a ticket, for which nobody waits. Where the
-     * request is here already, it shares a packet with the answer. */
+    /* A TLS 1.3 server's last message is a session ticket, which is not urgent. If the
+     * request has already arrived, the ticket shares a packet with the response. */
     conn->is_corked = why == SSL_ERROR_NONE && !tls->is_client &&
                       SSL_version(tls->ssl) == TLS1_3_VERSION &&
                       SSL_has_pending(tls->ssl) != 0;
@@ -355,7 +353,7 @@ void conn_tls_connected(struct conn *conn)
 
 /* ---- reading ---- */
 
-/* The end has come while somebody may not want it yet. */
+/* Schedules an EOF that arrived while reading was paused. */
 void conn_tls_read(struct conn *conn)
 {
     struct conn_tls *tls = conn->tls;
@@ -369,7 +367,7 @@ static void ended(struct conn *conn, int error)
     struct conn_tls *tls = conn->tls;
 
     if (tls->is_broken || tls->is_ended) {
-        conn->is_reading = tls->is_ended; /* an end that waits is told from the list */
+        conn->is_reading = tls->is_ended; /* io->ends delivers a pending EOF */
         return;
     }
     if (error == UV_EOF) {
@@ -389,8 +387,8 @@ static void decrypt(struct conn *conn)
     char *plain = tls->io->plain;
     size_t filled = 0, got;
 
-    /* All of a read is decrypted before any of it is delivered: nobody can get in
-     * between, and who takes it gets one piece. */
+    /* The whole read is decrypted before any of it is delivered, so that no callback
+     * intervenes and the owner gets one piece. */
     for (;;) {
         if (SSL_read_ex(tls->ssl, plain + filled, PLAIN_BYTES - filled, &got) == 1) {
             filled += got;
@@ -445,7 +443,7 @@ void conn_tls_received(struct conn *conn, struct slice data, int error)
         if (tls->input.size > 0 || SSL_has_pending(tls->ssl) != 0)
             decrypt(conn);
     }
-    /* A client may hold back the rest of his request until it is acknowledged (Nagle). */
+    /* A client may hold back the rest of its request until it gets an ACK (Nagle). */
     if (tls->has_corked && conn->is_open && !conn->will_answer)
         conn_uncork(conn);
     tls->has_corked = false;
@@ -518,7 +516,7 @@ enum conn_result conn_tls_send(struct conn *conn, uv_buf_t *bufs, unsigned count
     enum conn_result result = flush(tls, &sent);
     if (!done)
         return CONN_FAILED;
-    if (ret_sent != NULL) /* about: it only matters whether anything went */
+    if (ret_sent != NULL) /* approximate: callers only check for zero */
         *ret_sent = sent < size ? sent : size;
     return result;
 }
@@ -534,14 +532,14 @@ void conn_tls_shutdown(struct conn *conn)
     flush(tls, NULL);
 }
 
-/* Best effort: who closes does not wait. Not said to who is gone. */
+/* Best effort: closing does not wait. Nothing is sent to a peer that has already closed. */
 void conn_tls_goodbye(struct conn *conn)
 {
     if (!conn->is_shut && !conn->tls->is_ended && !conn_is_writing(conn))
         conn_tls_shutdown(conn);
 }
 
-/* ---- what is known ---- */
+/* ---- properties ---- */
 
 static struct slice text_of(const char *text)
 {

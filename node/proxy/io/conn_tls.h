@@ -1,14 +1,12 @@
-/* TLS inside a flow: who uses the flow sees plaintext and the same events.
+/* TLS on a connection (conn.h). The owner sees plaintext and the same events.
  *
- * A connection has no buffer of its own. What a read brought is decrypted into
- * the worker's one buffer of plaintext and delivered as one read event; records
- * going out are gathered in another and given to the kernel in one write. A
- * flow at rest costs what OpenSSL keeps of a connection. The worker's thread
- * only.
+ * A connection has no buffer of its own. Each read is decrypted into the worker's plaintext
+ * buffer and delivered as one event. Outgoing records are collected in another buffer and
+ * sent in one write. An idle connection costs only what OpenSSL keeps for it. The worker's
+ * thread only.
  *
- * The end of a side is close_notify: it reads as UV_EOF. A connection that ends
- * without one was cut, by whoever it was, and reads as UV_ECONNRESET; what cannot
- * be decrypted as UV_EPROTO. */
+ * close_notify is reported as UV_EOF. A connection that ends without it was truncated, and
+ * is reported as UV_ECONNRESET. Data that cannot be decrypted gives UV_EPROTO. */
 #ifndef GW_NODE_PROXY_IO_CONN_TLS_H
 #define GW_NODE_PROXY_IO_CONN_TLS_H
 
@@ -19,74 +17,74 @@
 
 #include <openssl/ssl.h>
 
-/* What is read at once of a TLS flow: with a record half read before, the plaintext
- * is not larger than what a plain flow delivers. */
+/* The size of one read with TLS. Even with a partial record from the previous read, the
+ * plaintext is no larger than a read on a plain connection. */
 #define CONN_TLS_READ_BYTES ((size_t)48 << 10)
-/* What OpenSSL holds for a connection, as measured: during its handshake, half of which a
- * client has to fill, and at rest. */
+/* OpenSSL's measured memory per connection: during the handshake (half of it is used only
+ * if the client sends that much), and afterwards. */
 #define CONN_TLS_HANDSHAKE_BYTES ((size_t)96 << 10)
 #define CONN_TLS_REST_BYTES      ((size_t)9 << 10)
 
-/* Of one worker, which its TLS flows share. Nothing in it outlasts an event. */
+/* Shared by the TLS connections of one worker. No buffer content outlasts an event. */
 struct conn_tls_state {
-    char *plain;    /* decrypted of the read under way */
-    char *send_vec; /* small pieces, to be one record */
+    char *plain;    /* the plaintext of the current read */
+    char *send_vec; /* joins small pieces into one record */
     char *out;      /* records to be written */
     size_t out_size;
     BIO_METHOD *method;
-    struct list_link ends;      /* flows whose UV_EOF waits until they read */
+    struct list_link ends;      /* connections with a UV_EOF to deliver */
     struct conn_tls *free;      /* kept for the next connections */
-    size_t used_bytes;          /* by all its flows */
+    size_t used_bytes;          /* by all its connections */
     uint64_t handshakes_failed; /* for tests */
 };
 
 /* False: out of memory. */
 bool conn_tls_state_init(struct conn_tls_state *io);
-/* After all its flows are gone. */
+/* Call it after all its connections are closed. */
 void conn_tls_state_deinit(struct conn_tls_state *io);
-/* Delivers ends that waited; to be called before the loop waits. */
+/* Delivers pending EOFs. Call it before the loop sleeps. */
 void conn_tls_state_run(struct conn_tls_state *io);
 
-/* Between conn_init and the first byte. Takes the session, which has no BIOs yet.
- * False: out of memory; the flow can only be closed.
+/* Enables TLS, between conn_init and the first byte. Takes the session, which has no BIOs
+ * yet. Returns false if out of memory; the connection must then be closed.
  *
- * Of a server, `secured` tells when the handshake is done or has failed; reading has to be
- * started for it (conn_read). Of a client, conn_connect's `connected` comes after the
- * handshake; before it nothing is to be sent or read. */
+ * As a server: start reading (conn_read), and `secured` reports the handshake's result. As
+ * a client: `connected` follows the handshake. Do not send or read before it. */
 bool conn_secure_server(struct conn *conn, struct conn_tls_state *io, SSL *session);
 bool conn_secure_client(struct conn *conn, struct conn_tls_state *io, SSL *session);
 
-/* Known after the handshake, until `closed`; nothing of a plain flow. Borrowed. */
+/* The properties below are valid from the handshake until `closed`, and are borrowed. They
+ * are empty for a plain connection. */
 static inline bool conn_is_secure(const struct conn *conn)
 {
     return conn->tls != NULL;
 }
-/* By ALPN; empty: none was agreed on. */
+/* The ALPN protocol; empty if none was negotiated. */
 struct slice conn_tls_protocol(const struct conn *conn);
 /* "TLSv1.3" */
 struct slice conn_tls_version(const struct conn *conn);
 struct slice conn_tls_cipher(const struct conn *conn);
-/* The name that a client asked for, as it came; empty: none. */
+/* The client's SNI name, unmodified; empty if it sent none. */
 struct slice conn_tls_server_name(const struct conn *conn);
 bool conn_tls_is_resumed(const struct conn *conn);
 const SSL *conn_tls_ssl(const struct conn *conn);
-/* The other side's, or NULL. */
+/* The peer's certificate, or NULL. */
 X509 *conn_tls_peer(const struct conn *conn);
-/* Of a server: whether the certificate it showed is good for this host name. */
+/* Server side: whether the certificate that was presented is valid for this host. */
 bool conn_tls_covers(const struct conn *conn, struct slice host);
 /* Why TLS failed, as a static string; empty if the peer only closed the connection. */
 struct slice conn_tls_failure(const struct conn *conn);
-/* Of a client: whether the TCP connection stood, so that a failure is TLS's. */
+/* Client side: whether TCP was connected, so that a failure is a TLS failure. */
 bool conn_tls_has_begun(const struct conn *conn);
-/* Of a client: the other side said no by an alert before anything else. By TLS 1.3 a server
- * that refuses our certificate, or the lack of one, does so when the handshake is over for
- * us (RFC 8446 §4.4.2.4), and reads nothing of what was sent. */
+/* Client side: whether the server sent an alert before any data. A TLS 1.3 server rejects a
+ * bad or missing client certificate after the client has finished its handshake (RFC 8446
+ * §4.4.2.4), and reads none of the data that was sent. */
 bool conn_tls_is_refused(const struct conn *conn);
 /* Whether the other side closed TCP between two records without sending close_notify. The
  * read callback reports that as UV_ECONNRESET. */
 bool conn_tls_lacks_close_notify(const struct conn *conn);
-/* Of a client: to be resumed on another connection, shared (SSL_SESSION_free); NULL: none
- * that can be. */
+/* Client side: returns a reference (SSL_SESSION_free) to a session that another connection
+ * can resume, or NULL. */
 SSL_SESSION *conn_tls_session(const struct conn *conn);
 
 /* ---- for conn.c alone ---- */
@@ -96,20 +94,20 @@ struct conn_tls {
     struct conn *conn;
     struct conn_tls_state *io;
     struct conn_tls *next_free;
-    struct list_link waits;   /* in desk->ends */
+    struct list_link waits;   /* in io->ends */
     struct slice input;       /* read, not yet taken by OpenSSL */
     const char *failure;      /* static */
     struct buffer held;       /* plaintext that waits for a renegotiation to end */
     unsigned late_handshakes; /* started by the upstream since the last send */
     bool has_late_handshake;
     bool is_client;
-    bool has_begun;          /* TCP stands */
-    bool is_secured;         /* the handshake is done and told */
-    bool is_broken;          /* OpenSSL wants no more calls */
+    bool has_begun;          /* TCP is connected */
+    bool is_secured;         /* the handshake is complete and reported */
+    bool is_broken;          /* OpenSSL must not be called again */
     bool is_ended;           /* close_notify has come */
     bool lacks_close_notify; /* see conn_tls_lacks_close_notify */
-    bool has_corked;         /* the last words of the handshake, in this read */
-    bool has_heard;          /* bytes of the other side have come */
+    bool has_corked;         /* this read corked the handshake's last message */
+    bool has_heard;          /* application data has arrived */
     bool is_refused;         /* see conn_tls_is_refused */
 };
 
@@ -117,16 +115,16 @@ void conn_tls_received(struct conn *conn, struct slice data, int error);
 void conn_tls_connected(struct conn *conn);
 enum conn_result conn_tls_send(struct conn *conn, uv_buf_t *bufs, unsigned count,
                                size_t *ret_sent);
-/* The flow reads again: an end that has come is due. */
+/* Reading resumes: schedules a pending EOF. */
 void conn_tls_read(struct conn *conn);
-/* Says close_notify, as far as the kernel takes it or the flow's queue does. */
+/* Sends or queues close_notify. */
 void conn_tls_shutdown(struct conn *conn);
 void conn_tls_goodbye(struct conn *conn);
 void conn_tls_free(struct conn *conn);
 
-/* conn.c's: what waits in the kernel for more goes now. */
+/* In conn.c: sends the data that the kernel holds back. */
 void conn_uncork(struct conn *conn);
-/* conn.c's, for conn_tls.c: bytes as they are. */
+/* In conn.c, for conn_tls.c: sends bytes without encrypting them. */
 enum conn_result conn_send_raw(struct conn *conn, uv_buf_t *bufs, unsigned count,
                                size_t *ret_sent);
 

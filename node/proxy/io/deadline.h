@@ -1,6 +1,6 @@
-/* A timer that is moved far more often than it fires: moving it to later is one
- * store; the wheel is touched only when it must go off sooner, or did go off too
- * early. So a request that ends in time costs the wheel nothing. */
+/* A timer that is moved far more often than it fires. Postponing it is one store. The timer
+ * wheel is touched only when the deadline moves earlier, or when the timer fired too early.
+ * So a request that ends in time costs no wheel operation. The loop's thread only. */
 #ifndef GW_NODE_PROXY_IO_DEADLINE_H
 #define GW_NODE_PROXY_IO_DEADLINE_H
 
@@ -22,7 +22,7 @@ struct deadline {
 void deadline_init(struct deadline *deadline, struct loop *loop, deadline_fn passed);
 /* UINT64_MAX: none. */
 void deadline_set(struct deadline *deadline, uint64_t due_ms);
-/* Takes it off the wheel: before the memory goes. */
+/* Removes it from the wheel. Call it before the memory is freed. */
 void deadline_stop(struct deadline *deadline);
 /* Moves all deadlines of the loop to a later time, after a pause (pause.h). */
 void deadline_postpone_all(struct loop *loop, uint64_t by_ms);

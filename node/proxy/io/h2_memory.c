@@ -1,32 +1,33 @@
-/* Sizes 32, 48, 64, 96, 128, 192 and so on to 128 KiB: a third is lost at worst. What
- * is larger is malloc's. Before each run stands its size, in 16 bytes, for alignment. */
+/* The size classes are 32, 48, 64, 96, 128, 192 and so on up to 128 KiB, which wastes at
+ * most a third. Larger allocations go to malloc. A header before each allocation holds its
+ * size, and has 16 bytes for alignment. */
 #include "node/proxy/io/h2_memory.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-/* Kept at most; above that memory goes back. */
+/* The most free memory that is kept for reuse. */
 #define KEPT_BYTES ((size_t)8 << 20)
 #define HEADER     16u
-#define LARGE      H2_MEMORY_SIZES /* the number of what has no size of its own */
+#define LARGE      H2_MEMORY_SIZES /* the class of oversized allocations */
 
 static size_t size_of(unsigned number)
 {
     return (size_t)(number % 2 == 0 ? 32 : 48) << (number / 2);
 }
 
-/* The smallest size that holds it. */
+/* The smallest size class that holds `size`. */
 static unsigned number_of(size_t size)
 {
     if (size <= 32)
         return 0;
     unsigned log2 =
-        63u - (unsigned)__builtin_clzll(size - 1); /* 2^log2 < size <= 2 of it */
+        63u - (unsigned)__builtin_clzll(size - 1); /* 2^log2 < size <= 2^(log2+1) */
     unsigned number = 2 * (log2 - 5) + (size <= (size_t)3 << (log2 - 1) ? 1 : 2);
     return number < H2_MEMORY_SIZES ? number : LARGE;
 }
 
-/* What a run takes, asked for `size` bytes. */
+/* The memory that an allocation of `size` bytes occupies. */
 static size_t taken_by(unsigned number, size_t size)
 {
     return number == LARGE ? size + HEADER : size_of(number);

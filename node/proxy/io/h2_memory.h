@@ -1,6 +1,6 @@
-/* Memory for nghttp2, which asks for some per stream, frame and field: runs of a few
- * sizes, kept for the next use, so that a worker that is warm calls malloc for none of
- * it. One per worker, its thread only. */
+/* An allocator for nghttp2, which allocates per stream, frame and header field. Freed
+ * memory is kept in size classes, so a warm worker does not call malloc. Each worker has
+ * one, which only its thread may use. */
 #ifndef GW_NODE_PROXY_IO_H2_MEMORY_H
 #define GW_NODE_PROXY_IO_H2_MEMORY_H
 
@@ -18,7 +18,7 @@ struct h2_memory {
 };
 
 void h2_memory_init(struct h2_memory *memory);
-/* Frees what is kept; nothing else may be in use any more. */
+/* Frees the cached memory. No allocation may still be in use. */
 void h2_memory_deinit(struct h2_memory *memory);
 
 #endif

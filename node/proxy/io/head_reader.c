@@ -1,6 +1,6 @@
-/* Heads in pieces. The parser goes on where it stopped, so a head that drips in
- * byte by byte costs no more than one that does not. But its state is 16 KiB, which
- * is what slow clients are after: so a tiny beginning is parsed anew instead. */
+/* The parser resumes where it stopped, so headers that arrive byte by byte cost no extra
+ * parsing. But its state takes 16 KiB, which slow clients could exploit. So while only a
+ * few bytes have arrived, they are parsed again from the start instead. */
 #include "node/proxy/io/head_reader.h"
 
 _Static_assert(sizeof(struct head_reader_head) <= BLOCK_MEDIUM, "a block holds a parser");
@@ -20,7 +20,7 @@ static struct head_reader_head *state_of(struct block *block)
     return (struct head_reader_head *)at;
 }
 
-/* Moves a parse under way out of the scratch. */
+/* Moves an unfinished parse out of the scratch space. */
 static bool keep_state(struct head_reader *head_reader, struct buffer_pool *blocks,
                        const struct head_reader_head *scratch)
 {

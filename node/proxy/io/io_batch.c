@@ -1,17 +1,17 @@
-/* The three steps of a batch. Messages that are put off are copied side by side, so that
- * they lie on few pages; a body of some size is sent from where it was read. */
+/* The three steps of a batch. Deferred messages are copied side by side, so that they touch
+ * few pages. A large body is sent from where it was read. */
 #include "node/proxy/io/io_batch.h"
 
 #include "node/proxy/io/conn.h"
 
 #include <stdlib.h>
 
-/* Room for the reads of a batch: they are to stay in the cache. */
+/* The buffer for the reads of a batch, small enough to stay in the cache. */
 #define BATCH_BYTES ((size_t)192 << 10)
 #define OUT_BYTES   ((size_t)128 << 10)
-/* Below this a copy costs less than a second piece costs the kernel. */
+/* Below this size, a copy costs less than a second iovec costs the kernel. */
 #define COPY_BYTES ((size_t)4 << 10)
-/* Looks in vain, after which only each so many is made. */
+/* After this many empty polls in a row, only one in this many is made. */
 #define MISSES 8u
 
 static void send_all(struct io_batch *io)
@@ -32,7 +32,7 @@ static void send_all(struct io_batch *io)
     }
 }
 
-/* Returns how many of them there was room for: one at least. */
+/* Returns how many connections fitted into the batch: at least one. */
 static unsigned serve(struct io_batch *io, struct conn **flows, unsigned count)
 {
     struct transfer reads[CONN_BATCH];
@@ -42,7 +42,8 @@ static unsigned serve(struct io_batch *io, struct conn **flows, unsigned count)
         reads[i] = conn_next_read(flows[i]);
     }
     count = transfer_receive(reads, count, io->bytes + CONN_READ_BYTES, BATCH_BYTES);
-    /* Ends first, so that no request is given to a connection that is known to be gone. */
+    /* EOFs and errors first, so that no request is sent on a connection known to be
+     * closed. */
     for (unsigned i = 0; i < count; i++)
         if (reads[i].result <= 0)
             conn_has_read(flows[i], reads[i]);
@@ -107,7 +108,7 @@ bool io_batch_go_on(struct io_batch *io)
 {
     if (uv_backend_timeout(io->check.loop) == 0)
         return false;
-    /* A worker with little to do would look in vain, so it does only now and then. */
+    /* The polls of a lightly loaded worker would be empty, so most are skipped. */
     io->misses++;
     if ((io->misses > MISSES && io->misses % MISSES != 0) || !poller_look(&io->poller))
         return false;
@@ -118,7 +119,7 @@ bool io_batch_go_on(struct io_batch *io)
 
 void io_batch_ready(struct io_batch *io, struct conn *conn)
 {
-    if (conn->is_ready) /* more came while it waits */
+    if (conn->is_ready) /* it is already queued */
         return;
     conn->is_ready = true;
     if (!conn->is_suspect) {
@@ -146,15 +147,14 @@ void io_batch_end(struct io_batch *io, struct conn *conn)
 {
     leave_lane(io, conn);
     list_append(&io->ended, &conn->in_line);
-    if (io->sweeper.data != NULL) /* it is under way */
+    if (io->sweeper.data != NULL) /* a sweep is already scheduled */
         return;
     uv_idle_init(io->check.loop, &io->sweeper);
     io->sweeper.data = io;
     uv_close((uv_handle_t *)&io->sweeper, on_swept);
 }
 
-/* What is lent or put off may need a block after all, when it is too late to wait for one.
- */
+/* Lent or deferred bytes may need a block later, when it is too late to wait for one. */
 static bool may_defer(const struct io_batch *io, size_t size)
 {
     const struct buffer_pool *blocks = io->blocks;

@@ -1,9 +1,9 @@
-/* A system call for each, with as little as can be between two of them.
+/* One system call per transfer, with as little work as possible in between.
  *
- * Kernels that guard against speculation leave the processor without its return
- * addresses, so each function that is returned from after a system call is mispredicted.
- * Hence the instruction itself, in the loop. Sanitizers must see the calls: they get the
- * libc's, as other processors do. */
+ * A kernel's speculation mitigations clear the processor's return stack, so each function
+ * return after a system call is mispredicted. The syscall instruction is therefore inlined
+ * in the loop. Sanitizer builds must see the calls, so they use libc, as other
+ * architectures do. */
 #include "node/proxy/io/io_syscalls.h"
 
 #include <errno.h>

@@ -1,5 +1,5 @@
-/* A look is one epoll_wait: sockets that are answered within it have news again, so a look
- * until there is none would keep the loop from its clock, listeners and mail. */
+/* A poll is a single epoll_wait. Sockets that are served become ready again, so polling
+ * until none is ready would starve the loop's timers, listeners and mailbox. */
 #include "node/proxy/io/poller.h"
 
 #include <errno.h>
@@ -35,8 +35,7 @@ int poller_open(struct poller *poller, uv_loop_t *loop, poller_news_cb news)
         return rc;
     }
     poller->poll.data = poller;
-    uv_poll_start(&poller->poll, UV_READABLE,
-                  on_readable); /* fails for one watched twice */
+    uv_poll_start(&poller->poll, UV_READABLE, on_readable); /* fails only for a duplicate */
     return 0;
 }
 

@@ -1,10 +1,11 @@
-/* Tells a loop which of many sockets have news: an epoll set of its own, edge-triggered,
- * which libuv watches as one descriptor.
+/* Readiness of many sockets: an edge-triggered epoll set, which libuv watches as one
+ * descriptor.
  *
- * A uv_poll_t for each would be 160 bytes a connection and four system calls more, and is
- * level-triggered: the kernel looks at each socket once more after it was read, and tells
- * in every turn of all that are left waiting. The price: a second epoll_wait in a turn, and
- * whoever leaves bytes unread has to ask again (epoll(7)). The loop's thread only. */
+ * A uv_poll_t per socket would cost 160 bytes and four more system calls per connection. It
+ * is also level-triggered: the kernel checks each socket again after it was read, and
+ * reports all waiting sockets in every turn. This design costs a second epoll_wait per
+ * turn, and a caller that leaves bytes unread must re-arm (epoll(7)). The loop's thread
+ * only. */
 #ifndef GW_NODE_PROXY_IO_POLLER_H
 #define GW_NODE_PROXY_IO_POLLER_H
 
@@ -12,12 +13,12 @@
 #include <sys/epoll.h>
 #include <uv.h>
 
-/* With the two that end a read short of all there is: the peer's end, and urgent data. */
+/* Includes the two events that can make a read short: the peer's FIN, and urgent data. */
 #define POLLER_READ  ((uint32_t)(EPOLLIN | EPOLLRDHUP | EPOLLPRI))
 #define POLLER_WRITE ((uint32_t)EPOLLOUT)
 
-/* `events`: EPOLLIN and so on. An item that was removed may be told of until
- * the look is over. */
+/* `events`: EPOLLIN and so on. A removed item may be reported until the current poll
+ * ends. */
 typedef void (*poller_news_cb)(void *item, uint32_t events);
 
 struct poller {
@@ -26,14 +27,17 @@ struct poller {
     int fd; /* owned */
 };
 
-/* Keeps the loop alive. Returns 0, or an error of libuv: then there is nothing to close. */
+/* Keeps the loop alive. Returns 0 or a libuv error, after which there is nothing to
+ * close. */
 int poller_open(struct poller *poller, uv_loop_t *loop, poller_news_cb news);
 void poller_close(struct poller *poller);
-/* Tells what news there is, as the loop does in its turn; does not wait. False: none. */
+/* Delivers pending events without waiting. Returns false if there were none. */
 bool poller_look(const struct poller *poller);
-/* What is so already is told as news, too. `is_new`: the descriptor is not in the set. */
+/* Sets the wanted events. A condition that already holds is reported too. `is_new`: the
+ * descriptor is not in the set yet. */
 bool poller_ask(struct poller *poller, int fd, void *item, uint32_t events, bool is_new);
-/* Before it is closed: a child between fork and exec would keep it in the set. */
+/* Call it before close(2): a child between fork and exec would keep the socket in the
+ * set. */
 void poller_remove(struct poller *poller, int fd);
 
 #endif

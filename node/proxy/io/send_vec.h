@@ -1,14 +1,13 @@
-/* What is sent at once of a message: perhaps its head, pieces of the body as they
- * are, perhaps its end. Pieces are gathered from a read buffer and leave in one
- * write; nothing is copied. Framing is the matter of who sends: HTTP/1 puts chunks
- * around the pieces here, HTTP/2 has frames of its own. */
+/* The parts of a message that are sent in one write: optionally its head, pieces of the
+ * body, and optionally its end. The pieces are borrowed from a read buffer, not copied. The
+ * sender adds the framing: chunks for HTTP/1 (here), frames for HTTP/2. */
 #ifndef GW_NODE_PROXY_IO_SEND_VEC_H
 #define GW_NODE_PROXY_IO_SEND_VEC_H
 
 #include "http/chunked.h"
 #include "node/proxy/io/conn.h"
 
-/* Room before the pieces, for a head and the size of a chunk. */
+/* Entries reserved before the pieces, for a head and a chunk size. */
 #define SEND_VEC_PIECES 2u
 
 struct send_vec {
@@ -41,7 +40,7 @@ static inline void send_vec_piece(struct send_vec *send_vec, struct slice piece)
     send_vec->bytes += piece.size;
 }
 
-/* Room for one more piece and the end. */
+/* Whether one more piece and the end fit. */
 static inline bool send_vec_has_room(const struct send_vec *send_vec)
 {
     return send_vec->count + 3 <= CONN_BUFS;
@@ -53,13 +52,13 @@ static inline bool send_vec_is_empty(const struct send_vec *send_vec)
     return send_vec->head.size == 0 && send_vec->bytes == 0 && send_vec->end.size == 0;
 }
 
-/* Whether it is a message from its head to its end. */
+/* Whether it holds a complete message. */
 static inline bool send_vec_is_whole(const struct send_vec *send_vec)
 {
     return send_vec->head.size > 0 && send_vec->is_last;
 }
 
-/* All of it as HTTP/1; once. */
+/* Adds the HTTP/1 framing and returns the buffers. Call it only once. */
 static inline uv_buf_t *send_vec_frame(struct send_vec *send_vec, unsigned *ret_count)
 {
     unsigned first = SEND_VEC_PIECES;

@@ -1,4 +1,5 @@
-/* Endpoints and services by their name, and when they may go. */
+/* Endpoints and services are looked up by name, and freed some time after their last
+ * use. */
 #include "node/proxy/upstream/connection_pool.h"
 
 #include "base/hash.h"
@@ -11,7 +12,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-/* How long an endpoint's measurements outlive the last snapshot that named it. */
+/* How long an endpoint's measurements outlive the last configuration that named it. */
 #define UNUSED_MS 60000u
 
 static bool address_of(struct slice host, uint16_t port, struct address *ret)
@@ -204,8 +205,8 @@ struct upstream *pool_take(struct endpoint *endpoint, const struct pool_call *ca
     return upstream_conn == NULL ? NULL : &upstream_conn->upstream;
 }
 
-/* At pool.connections, closes idle connections that the call cannot use. False: the limit
- * is still reached. */
+/* At pool.connections, closes idle connections that the request cannot use. Returns false
+ * if the limit is still reached. */
 static bool make_room(struct endpoint *endpoint)
 {
     while ((endpoint->introduces != 0 ? endpoint->idle_count : endpoint->pinned_count) >
@@ -224,7 +225,7 @@ struct upstream *pool_connect(struct endpoint *endpoint, const struct address *a
                               const struct pool_call *call_for)
 {
     struct peer *peer = call_for->is_copy ? NULL : call_for->peer;
-    /* Others may have begun to connect while this one waited for a name. */
+    /* Another request may have started a connection during this one's DNS lookup. */
     if (may_share(endpoint, call_for) && !call_for->has_connection_auth &&
         upstream_h2_has_room(endpoint, peer))
         return upstream_h2_take(endpoint, peer);

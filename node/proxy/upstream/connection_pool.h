@@ -1,8 +1,8 @@
-/* Endpoints as a worker knows them, with the idle connections it keeps to each.
+/* A worker's upstream connection pool: its endpoints, and the idle connections to each.
  *
- * Endpoints and services live under their key and name over changes of the
- * configuration, so that a publish costs no connection and no measurement; what
- * no snapshot names any more is swept. */
+ * Endpoints and services are kept by key and name across configuration changes, so a
+ * publish loses no connection and no measurement. A sweep frees those that no configuration
+ * names any more. The worker's thread only. */
 #ifndef GW_NODE_PROXY_UPSTREAM_CONNECTION_POOL_H
 #define GW_NODE_PROXY_UPSTREAM_CONNECTION_POOL_H
 
@@ -25,7 +25,7 @@ struct upstream;
 struct endpoint {
     struct slice key; /* owned */
     struct worker *worker;
-    unsigned refs;             /* servings that name it */
+    unsigned refs;             /* worker configs that name it */
     struct endpoint_live live; /* shares its `suspicion` */
     struct reconnect reconnect;
     struct endpoint_counts counts;
@@ -34,27 +34,26 @@ struct endpoint {
     struct slice server_name;  /* owned; sent and verified by TLS */
     uint32_t generation;       /* connections of an earlier one are not reused */
     uint32_t connect_timeout_ms;
-    struct tls_upstream *tls; /* shared, of the newest snapshot; NULL: plain */
+    struct tls_upstream *tls; /* shared, of the newest config; NULL: plain */
     uint64_t tls_key;         /* of `tls` and `server_name`; 0: plain */
     SSL_SESSION *session;     /* shared; to be resumed by the next connection, or NULL */
-    uint8_t protocol;         /* enum service_protocol, of the newest snapshot */
+    uint8_t protocol;         /* enum service_protocol, of the newest config */
     struct list_link idle;    /* struct upstream_conn, last used first */
     struct list_link pinned;  /* the same, of those pinned to a client (pin.h) */
-    struct list_link h2;      /* struct upstream_h2 that take calls */
+    struct list_link h2;      /* struct upstream_h2 that accept new streams */
     unsigned idle_count, open_count;
     unsigned pinned_count;      /* of the idle ones */
     unsigned placed_count;      /* of the open ones, those that endpoint_limit.h counts */
     struct endpoint_node *node; /* shared; NULL: it has had no limit yet */
     bool is_common;             /* connections are counted there too */
-    /* Of the newest snapshot; 0: none. */
+    /* From the newest config; 0: none. */
     uint32_t idle_ms, request_limit, connection_limit, h2_stream_window;
-    uint8_t
-        introduces; /* enum proxy_header_versions: whose a connection is, it says first */
+    uint8_t introduces; /* enum proxy_header_versions: the PROXY header to send */
     struct list_link in_idle, in_unused;
     uint64_t unused_since_ms;
     /* See endpoint_drain.h. */
     struct list_link exchanges; /* whose attempt is under way here, by `at_endpoint` */
-    uint64_t joined, retire_ms; /* retire_ms 0: named by the newest snapshot */
+    uint64_t joined, retire_ms; /* retire_ms 0: named by the newest config */
     uint32_t drain_ms;
 };
 
@@ -68,7 +67,7 @@ struct service_live {
     struct spill spill;
     struct latency_table *latencies;          /* shares the one of the node */
     struct partial_hang_table *partial_hangs; /* the same */
-    uint64_t usual_us;                        /* what calls take, lately; 0: none yet */
+    uint64_t usual_us;                        /* the recent typical latency; 0: none yet */
     struct service_counts counts;
     struct list_link in_unused;
     uint64_t unused_since_ms;
@@ -83,19 +82,21 @@ bool pool_endpoint_secure(struct endpoint *endpoint, struct tls_upstream *tls,
                           struct slice server_name);
 /* Closes idle connections, and the others once their requests have ended. */
 void pool_endpoint_renew(struct endpoint *endpoint);
-/* Connections of another protocol serve what they have begun. */
+/* Sets the protocol and the PROXY header version. After a change, existing connections only
+ * finish their requests. */
 void pool_endpoint_speak(struct endpoint *endpoint, uint8_t protocol, uint8_t introduces);
 void pool_endpoint_unref(struct endpoint *endpoint);
 struct service_live *pool_service_ref(struct worker *worker, struct slice name);
 void pool_service_unref(struct worker *worker, struct service_live *service);
 
-/* Where an endpoint is told whose connection it gets, that serves its client's connection
- * alone and ends with it: the next request of another would be taken for that one's. */
+/* What a request needs of a connection. A connection that began with a PROXY protocol
+ * header serves only that client's connection and ends with it. Otherwise the upstream
+ * would attribute another client's requests to the first. */
 
 struct pool_call {
-    struct peer *peer; /* whose it is */
-    bool is_copy;      /* nobody waits for it: what is made for it serves nobody else */
-    bool is_raw;       /* bytes, whatever the endpoint's protocol */
+    struct peer *peer; /* the client */
+    bool is_copy;      /* no client waits for it; a per-client connection is not reused */
+    bool is_raw;       /* raw TCP, whatever the endpoint's protocol */
     bool is_upgrade;   /* HTTP/1.1, where the endpoint has the choice */
     bool is_grpc;      /* needs HTTP/2, where the endpoint has the choice */
     bool has_connection_auth; /* its credentials pin the connection, see pin.h */
@@ -103,24 +104,24 @@ struct pool_call {
      */
     uint64_t client;
 };
-/* Whether the call needs HTTP/1.1 where the endpoint has the choice. Servers refuse NTLM
+/* Whether the request needs HTTP/1.1 where the endpoint has the choice. Servers refuse NTLM
  * and Negotiate over HTTP/2. */
 static inline bool pool_call_needs_http1(const struct pool_call *call)
 {
     return call->is_upgrade || (call->has_connection_auth && !call->is_grpc);
 }
-/* What may be sent to at once, or is about to be there; or NULL. */
+/* Returns an upstream on an existing connection, which may still be connecting, or NULL. */
 struct upstream *pool_take(struct endpoint *endpoint, const struct pool_call *call);
-/* By a new connection; NULL: that failed at once. */
+/* Opens a new connection. Returns NULL if that fails at once. */
 struct upstream *pool_connect(struct endpoint *endpoint, const struct address *address,
                               const struct pool_call *call);
 
-/* How long its connections may be idle: `pool.idle`, but no more than `most_ms`. Of each,
- * 0: for ever. */
+/* How long the endpoint's connections may be idle: `pool.idle`, but at most `most_ms`. For
+ * all three values, 0 means no limit. */
 uint32_t pool_idle_ms(const struct endpoint *endpoint, uint32_t most_ms);
 /* Closes those that have been idle for longer than that. */
 void pool_close_rested(struct worker *worker, uint32_t most_ms);
-/* Closes what has been idle too long, frees what nobody names. */
+/* Closes connections that were idle too long, and frees unused endpoints and services. */
 void pool_sweep(struct worker *worker);
 /* At the end of the worker: closes all idle connections. */
 void pool_close_idle(struct worker *worker);

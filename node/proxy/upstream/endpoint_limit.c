@@ -83,7 +83,7 @@ bool endpoint_limit_is_free(const struct endpoint *endpoint)
 
 bool endpoint_limit_has_room(const struct endpoint *endpoint)
 {
-    /* Those that are idle for another client may be closed for this one's. */
+    /* Idle connections that are reserved for another client may be closed. */
     return is_free(endpoint, endpoint->introduces != 0 ? endpoint->idle_count
                                                        : endpoint->pinned_count) ||
            upstream_h2_find_idle(endpoint) != NULL;

@@ -14,20 +14,20 @@
 struct endpoint;
 struct upstream_conn;
 
-/* Of all workers, by the endpoint's key. */
+/* Counters that all workers share, by the endpoint's key. */
 struct endpoint_node {
     _Atomic uint32_t calls, connections;
     _Atomic uint32_t idle; /* of these connections */
     atomic_bool chose_h2;  /* by ALPN, with `protocol: auto` */
 };
 
-/* What the newest snapshot says of it; 0: no limit. */
+/* Sets the limits from the newest configuration; 0: no limit. */
 void endpoint_limit_limit(struct endpoint *endpoint, uint32_t calls, uint32_t connections);
 void endpoint_limit_deinit(struct endpoint *endpoint);
 
-/* Whether one more may be opened. */
+/* Whether one more connection may be opened. */
 bool endpoint_limit_is_free(const struct endpoint *endpoint);
-/* The same, if need be in the place of an idle one of ours. */
+/* The same, if one of this worker's idle connections may be closed for it. */
 bool endpoint_limit_has_room(const struct endpoint *endpoint);
 /* Counts a new connection. Returns false at the limit. */
 bool endpoint_limit_take(struct upstream_conn *upstream_conn);
@@ -35,9 +35,9 @@ bool endpoint_limit_take(struct upstream_conn *upstream_conn);
 void endpoint_limit_chose_h2(struct endpoint *endpoint);
 /* Uncounts a closed connection, if it was counted. */
 void endpoint_limit_give(struct upstream_conn *upstream_conn);
-/* By how many its idle ones have changed. */
+/* Records a change in the number of idle connections. */
 void endpoint_limit_idle(struct endpoint *endpoint, int change);
-/* Whether another worker waits for a place: then none is kept idle. */
+/* Whether another worker waits for a connection slot. If so, no connection is kept idle. */
 bool endpoint_limit_is_wanted(const struct endpoint *endpoint);
 /* Closes one idle connection of each endpoint that is wanted. */
 void endpoint_limit_close_wanted(struct worker *worker);

@@ -25,12 +25,12 @@ struct pin {
     bool is_challenged; /* the last response was 401, so the login is not complete */
 };
 
-/* Pins the connection to the client of the call. A mirrored request has no client, so its
+/* Pins the connection to the request's client. A mirrored request has no client, so its
  * connection closes after the response. */
 void pin_set(struct upstream_conn *upstream_conn, const struct pool_call *call);
 /* Enforces PIN_IDLE_MAX for the client of this pinned connection. */
 void pin_keep(struct upstream_conn *upstream_conn);
-/* The client's pinned connection that can take the call now; NULL: there is none. */
+/* The client's pinned connection that can take the request now; NULL: there is none. */
 struct upstream_conn *pin_find(const struct endpoint *endpoint,
                                const struct pool_call *call, bool allows_http2);
 /* The index of the service's endpoint at which the request's client has a pinned

@@ -44,7 +44,7 @@ enum resolver_result resolver_get(struct resolver *resolver, struct resolver_wai
  * `resolver` is NULL for an endpoint without a name. */
 bool resolver_connect(struct resolver *resolver, struct conn *conn,
                       const struct address *first, struct resolver_race **slot);
-/* For a flow that closes while it connects. Accepts NULL. */
+/* For a connection that closes while it connects. Accepts NULL. */
 void resolver_abandon(struct resolver_race *race);
 
 #endif

@@ -1,10 +1,10 @@
-/* What an attempt, or a copy, speaks to: one request and its answer at an endpoint,
- * whatever carries it: a connection of its own (HTTP/1, upstream_conn.h) or a stream that
- * shares one.
+/* The upstream side of an attempt or a mirrored request: one request and its response at an
+ * endpoint. It is carried by an HTTP/1 connection (upstream_conn.h) or an HTTP/2 stream
+ * (upstream_h2_stream.h).
  *
- * A request goes down piece by piece (send_vec.h); framing is the matter of who sends.
- * What comes back is told by events, each of which may end the use of the upstream:
- * after one, `user` says whether it did. The worker's thread only. */
+ * The request is sent in pieces (send_vec.h), and the implementation adds the framing. The
+ * response arrives as events. Each event may release the upstream, and `user` is NULL
+ * afterwards if it did. The worker's thread only. */
 #ifndef GW_NODE_PROXY_UPSTREAM_UPSTREAM_H
 #define GW_NODE_PROXY_UPSTREAM_UPSTREAM_H
 
@@ -15,12 +15,12 @@ struct endpoint;
 struct upstream;
 struct worker;
 
-/* How an answer ended before, or without, its last piece. */
+/* How a response ended, if it did not end with UPSTREAM_LAST. */
 enum upstream_end {
-    UPSTREAM_EOF,        /* properly: a tunnel's end, or that of a body until close */
-    UPSTREAM_RESET,      /* torn */
-    UPSTREAM_INVALID,    /* what came is no valid answer */
-    UPSTREAM_UNPROCESSED /* the other side says that it did nothing of it */
+    UPSTREAM_EOF,        /* a clean end of a tunnel or of a close-delimited body */
+    UPSTREAM_RESET,      /* it was cut short */
+    UPSTREAM_INVALID,    /* the response is invalid */
+    UPSTREAM_UNPROCESSED /* the upstream did not process the request */
 };
 
 enum upstream_part {
@@ -30,19 +30,19 @@ enum upstream_part {
     UPSTREAM_BAD
 };
 
-/* To who uses it. */
+/* Callbacks to the upstream's user. */
 struct upstream_events {
-    /* There is a connection, and with it perhaps another upstream than asked. */
+    /* The result of connecting. `upstream` may be a new object, if ALPN chose HTTP/2. */
     void (*connected)(struct upstream *upstream, bool is_there);
-    /* A head, borrowed for the call; `rest` is what came behind a final one. */
+    /* A response head, borrowed until this returns. `rest` follows a final head. */
     void (*answered)(struct upstream *upstream, const struct http_message *message,
                      struct slice rest);
     /* More of the body, for upstream_piece, or of a tunnel. */
     void (*received)(struct upstream *upstream, struct slice data);
-    /* Trailers as lines, before the last of the body; not by HTTP/1. */
+    /* Trailers as lines, before the last piece of the body. Not used for HTTP/1. */
     void (*trailers)(struct upstream *upstream, struct slice lines);
     void (*ended)(struct upstream *upstream, enum upstream_end end);
-    /* Nothing waits to be written any more, or nothing can be. */
+    /* The write queue is empty, or writing has failed. */
     void (*drained)(struct upstream *upstream, bool is_broken);
 };
 
@@ -67,19 +67,19 @@ struct upstream {
     struct endpoint *endpoint;            /* NULL once closed */
     const struct upstream_events *events; /* of its user */
     void *user;                           /* NULL: none */
-    uint8_t method;          /* of the request, for the framing of its answer */
+    uint8_t method;          /* of the request, for the framing of its response */
     const char *tls_failure; /* static: why TLS failed, or NULL */
     bool is_raw;             /* no HTTP: bytes both ways, as in a tunnel */
-    bool gives_trailers;     /* its user has a use for those of the answer */
+    bool gives_trailers;     /* its user wants the response's trailers */
     bool is_connected;       /* may be sent to */
-    bool tls_failed;      /* so there is no connection, or it took nothing of the request */
-    bool has_local_error; /* the gateway lacked descriptors, ports or memory for it */
-    bool closes_with_reset; /* HTTP/1: upstream_close sends RST instead of FIN */
-    bool has_sent;          /* bytes of this request have left */
-    bool has_answered;      /* bytes of its answer have come */
+    bool tls_failed;         /* so the upstream has read none of the request */
+    bool has_local_error;    /* the gateway lacked descriptors, ports or memory for it */
+    bool closes_with_reset;  /* HTTP/1: upstream_close sends RST instead of FIN */
+    bool has_sent;           /* bytes of this request were sent */
+    bool has_answered;       /* bytes of its response have arrived */
 };
 
-/* Before anything is sent: who is told. */
+/* Sets the callbacks and their user. Call it before anything is sent. */
 static inline void upstream_use(struct upstream *upstream,
                                 const struct upstream_events *events, void *user,
                                 enum http_method method)
@@ -90,9 +90,9 @@ static inline void upstream_use(struct upstream *upstream,
     upstream->gives_trailers = upstream->is_raw = false;
     upstream->has_sent = upstream->has_answered = false;
 }
-/* A head first, then pieces, then the end, in as few calls as may be. CONN_QUEUED:
- * `drained` follows, and until then nothing more is sent. CONN_FAILED: its answer, or
- * its end, may yet come. */
+/* Sends the head, then pieces, then the end, in as few calls as possible. After
+ * CONN_QUEUED, send nothing more until `drained`. After CONN_FAILED, a response or `ended`
+ * may still arrive. */
 static inline enum conn_result upstream_send(struct upstream *upstream,
                                              struct send_vec *send_vec)
 {
@@ -114,7 +114,7 @@ static inline uint64_t upstream_progress_ms(struct upstream *upstream, uint64_t 
 {
     return upstream->type->progress_ms(upstream, now_ms);
 }
-/* Back-pressure: no more of the answer, until it is read on. False: it cannot be. */
+/* Backpressure: pauses the response until upstream_read, which returns false on failure. */
 static inline void upstream_pause(struct upstream *upstream)
 {
     upstream->type->pause(upstream);
@@ -123,19 +123,19 @@ static inline bool upstream_read(struct upstream *upstream)
 {
     return upstream->type->read(upstream);
 }
-/* Takes the next part of the answer's body off *data. */
+/* Consumes the next part of the response body from *data. */
 static inline enum upstream_part upstream_piece(struct upstream *upstream,
                                                 struct slice *data, struct slice *ret_piece)
 {
     return upstream->type->piece(upstream, data, ret_piece);
 }
-/* After a whole answer: it may serve again, if the request went out whole, too. */
+/* Releases it after a complete response. It may be reused if the whole request was sent. */
 static inline void upstream_give(struct upstream *upstream, bool is_clean)
 {
     upstream->user = NULL;
     upstream->type->give(upstream, is_clean);
 }
-/* Gives up what is under way. NULL is fine. */
+/* Aborts the request. Accepts NULL. */
 static inline void upstream_close(struct upstream *upstream)
 {
     if (upstream == NULL)
@@ -143,7 +143,7 @@ static inline void upstream_close(struct upstream *upstream)
     upstream->user = NULL;
     upstream->type->close(upstream);
 }
-/* In a tunnel: says the end of our side. */
+/* In a tunnel: shuts down the sending side. */
 static inline void upstream_shutdown(struct upstream *upstream)
 {
     upstream->type->shutdown(upstream);

@@ -1,5 +1,5 @@
-/* A stack of idle connections for each endpoint. LIFO keeps the busy ones warm and
- * lets the rest grow old and go [notes: the same in HAProxy and nginx]. */
+/* Each endpoint has a stack of idle connections. As in HAProxy and nginx, LIFO order keeps
+ * the busy ones warm and lets the rest time out. */
 #include "node/proxy/upstream/upstream_conn.h"
 
 #include "model/kinds/kind_service.h"
@@ -23,7 +23,7 @@ static struct upstream_conn *of(struct upstream *upstream)
     return container_of(upstream, struct upstream_conn, upstream);
 }
 
-/* ---- answers ---- */
+/* ---- responses ---- */
 
 static void begin_body(struct upstream_conn *upstream_conn,
                        const struct http_message *message)
@@ -39,7 +39,7 @@ static void begin_body(struct upstream_conn *upstream_conn,
     upstream_conn->chunked.gives_trailers = upstream_conn->upstream.gives_trailers;
 }
 
-/* Heads, until the final one is there. */
+/* Parses interim responses and the final head. */
 static void take_heads(struct upstream_conn *upstream_conn, struct slice data)
 {
     struct upstream *upstream = &upstream_conn->upstream;
@@ -50,7 +50,7 @@ static void take_heads(struct upstream_conn *upstream_conn, struct slice data)
         .is_response = true,
         .method = (enum http_method)upstream->method,
     };
-    /* What `data` may be a piece of, and the message: it outlives the call. */
+    /* Keeps alive the blocks that `data` and the message may point into. */
     struct head_reader old = {NULL, NULL};
 
     upstream->has_answered = true;
@@ -67,7 +67,7 @@ static void take_heads(struct upstream_conn *upstream_conn, struct slice data)
             break;
         }
         if (!head_reader_is_empty(
-                &upstream_conn->head_reader)) { /* only the first can have begun before */
+                &upstream_conn->head_reader)) { /* only the first head can span reads */
             old = upstream_conn->head_reader;
             upstream_conn->head_reader = (struct head_reader){NULL, NULL};
         }
@@ -145,7 +145,8 @@ static void on_read(struct conn *conn, struct slice data, int error)
         upstream_h2_received(upstream_conn->h2, data, error);
     } else if (upstream->user == NULL) {
         upstream_conn_close(upstream_conn);
-    } else if (conn->put_off_bytes > 0) { /* before the request has left: a farewell */
+    } else if (conn->put_off_bytes >
+               0) { /* it predates the request: the upstream is closing */
         upstream->has_sent = false;
         upstream->events->ended(upstream, UPSTREAM_RESET);
     } else if (error != 0) {
@@ -176,7 +177,7 @@ static void on_drained(struct conn *conn, int error)
         upstream_conn->upstream.events->drained(&upstream_conn->upstream, error != 0);
 }
 
-/* The endpoint is called as it was when this was begun. */
+/* Whether the endpoint's settings are unchanged since this connection was opened. */
 static bool is_as_ever(const struct upstream_conn *upstream_conn)
 {
     const struct endpoint *endpoint = upstream_conn->upstream.endpoint;
@@ -186,7 +187,7 @@ static bool is_as_ever(const struct upstream_conn *upstream_conn)
            upstream_conn->introduces == endpoint->introduces;
 }
 
-/* ALPN chose HTTP/2: the request that waits becomes its first call, and its last where the
+/* ALPN chose HTTP/2. The waiting request becomes the first stream, and also the last if the
  * configuration has changed meanwhile. */
 static void change_protocol(struct upstream_conn *upstream_conn)
 {
@@ -254,7 +255,7 @@ static enum conn_result send_out(struct upstream *upstream, struct send_vec *sen
     unsigned count;
     size_t sent = 0;
     uv_buf_t *bufs = send_vec_frame(send_vec, &count);
-    if (count == 0) /* the end of a body whose length was told */
+    if (count == 0) /* the end of a body with a Content-Length */
         return conn_is_writing(&of(upstream)->conn) ? CONN_QUEUED : CONN_SENT;
     enum conn_result result = send_vec_is_whole(send_vec)
                                   ? conn_send_whole(&of(upstream)->conn, bufs, count, &sent)
@@ -285,7 +286,7 @@ static void shut_down(struct upstream *upstream)
     conn_shutdown(&of(upstream)->conn);
 }
 
-/* With the first answer the tickets have come. */
+/* Session tickets have arrived by the end of the first response. */
 static void keep_session(struct upstream_conn *upstream_conn)
 {
     struct endpoint *endpoint = upstream_conn->upstream.endpoint;
@@ -389,13 +390,13 @@ static bool secure(struct upstream_conn *upstream_conn, const struct pool_call *
     SSL *session = tls_upstream_session(endpoint->tls, endpoint->server_name);
 
     upstream_conn->tls_key = endpoint->tls_key;
-    if (session != NULL && call->is_raw) /* what the client speaks is not known */
+    if (session != NULL && call->is_raw) /* the client's protocol is not known */
         SSL_set_alpn_protos(session, NULL, 0);
     else if (session != NULL && pool_call_needs_http1(call) &&
              endpoint->protocol == SERVICE_AUTO)
         SSL_set_alpn_protos(session, offer, sizeof offer - 1);
     if (session != NULL && endpoint->session != NULL)
-        SSL_set_session(session, endpoint->session); /* if not, it is a handshake in full */
+        SSL_set_session(session, endpoint->session); /* a failure means a full handshake */
     return conn_secure_client(&upstream_conn->conn, &upstream_conn->upstream.worker->tls,
                               session);
 }
@@ -453,7 +454,7 @@ void upstream_conn_take(struct upstream_conn *upstream_conn)
         list_remove(&endpoint->in_idle);
 }
 
-/* Of a peer's own there are as many as it has called endpoints, so few. */
+/* A client's own list is short: about one connection per endpoint that it has used. */
 static struct upstream_conn *find_idle(const struct endpoint *endpoint,
                                        const struct peer *peer)
 {

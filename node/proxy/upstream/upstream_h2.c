@@ -1,6 +1,6 @@
-/* Calls begin on the first connection of the endpoint's that has room, so that they
- * stay on few; the limit of one whose SETTINGS have not come is a guess of 100, as
- * nghttp2's. */
+/* A request uses the endpoint's first connection that has capacity, which keeps the number
+ * of connections low. Until SETTINGS arrive, the stream limit is assumed to be 100, as in
+ * nghttp2. */
 #include "node/proxy/upstream/upstream_h2.h"
 
 #include "node/proxy/client_info/peer.h"
@@ -14,7 +14,7 @@
 #define CONNECTION_WINDOW ((int32_t)1 << 30)
 #define GUESSED_STREAMS   100u
 #define OUT_BYTES         ((size_t)128 << 10) /* of one write; one buffer per worker */
-/* Nothing larger comes from nghttp2 at once: no SETTINGS raise its frames above that. */
+/* The most that nghttp2 returns at once. No SETTINGS make its frames larger. */
 #define FRAME_MAX       ((size_t)17 << 10)
 #define SEND_HEAD_BYTES ((size_t)256 << 10)
 
@@ -68,7 +68,7 @@ static int on_frame(nghttp2_session *session, const nghttp2_frame *frame, void *
             upstream_h2_stream_fields_end(call);
         /* fall through */
     case NGHTTP2_DATA:
-        call = call_of(h2, frame->hd.stream_id); /* an interim answer may have ended it */
+        call = call_of(h2, frame->hd.stream_id); /* an interim response may have ended it */
         if (call != NULL && (frame->hd.flags & NGHTTP2_FLAG_END_STREAM) != 0)
             upstream_h2_stream_end(call);
         break;
@@ -221,7 +221,7 @@ void upstream_h2_unlink(struct upstream_h2 *h2)
     list_remove(&h2->in_flush);
 }
 
-/* The connection has broken: all calls are told. */
+/* The connection has failed: notifies all streams. */
 static void lose(struct upstream_h2 *h2)
 {
     if (!list_is_linked(&h2->in_worker))
@@ -240,8 +240,8 @@ static void lose(struct upstream_h2 *h2)
     upstream_conn_close(h2->upstream_conn);
 }
 
-/* Both sides have said goodbye and nothing is left, or rules were broken: then nghttp2
- * drops what still comes, and the calls would wait for it. */
+/* Whether the session has ended, after GOAWAY or a protocol error. nghttp2 then discards
+ * further input, so streams would wait in vain. */
 static bool is_over(const struct upstream_h2 *h2)
 {
     return nghttp2_session_want_read(h2->session) == 0 &&
@@ -250,7 +250,7 @@ static bool is_over(const struct upstream_h2 *h2)
 
 static void write_out(struct upstream_h2 *h2);
 
-/* Nobody calls any more: says goodbye, as far as the kernel takes it at once. */
+/* Closes an unused connection. Sends GOAWAY if the kernel accepts it at once. */
 static void part(struct upstream_h2 *h2)
 {
     if (h2->upstream_conn->upstream.is_connected) {
@@ -278,7 +278,7 @@ void upstream_h2_leave(struct upstream_h2 *h2)
     upstream_h2_settle(h2);
 }
 
-/* ---- calls ---- */
+/* ---- streams ---- */
 
 static bool has_room(const struct upstream_h2 *h2)
 {
@@ -307,7 +307,7 @@ struct upstream_h2 *upstream_h2_find_idle(const struct endpoint *endpoint)
     return NULL;
 }
 
-/* The peer's own. */
+/* Searches the connections that are reserved for the peer. */
 static struct upstream_h2 *with_room_for(const struct endpoint *endpoint,
                                          const struct peer *peer, bool is_pinned)
 {
@@ -417,7 +417,7 @@ void upstream_h2_drained(struct upstream_h2 *h2, int error)
 {
     if (error == 0)
         upstream_h2_wants_flush(h2);
-    /* else it shows when it is read */
+    /* the next read reports an error */
 }
 
 void upstream_h2_wants_flush(struct upstream_h2 *h2)
@@ -426,7 +426,7 @@ void upstream_h2_wants_flush(struct upstream_h2 *h2)
         list_append(&worker_of(h2)->h2_client.flushes, &h2->in_flush);
 }
 
-/* As much as the kernel takes. */
+/* Writes as many frames as the kernel accepts. */
 static void write_out(struct upstream_h2 *h2)
 {
     struct worker *worker = worker_of(h2);
@@ -444,7 +444,7 @@ static void write_out(struct upstream_h2 *h2)
         }
         uv_buf_t buf = uv_buf_init(worker->h2_client.out, (unsigned)size);
         if (size > 0 && conn_send(&h2->upstream_conn->conn, &buf, 1, NULL) == CONN_FAILED)
-            return; /* it shows when it is read */
+            return; /* the next read reports it */
         if (more > (ssize_t)FRAME_MAX)
             return;
     }
@@ -476,7 +476,7 @@ bool upstream_h2_flush_all(struct worker *worker)
     return has_done;
 }
 
-/* ---- all of them ---- */
+/* ---- all connections ---- */
 
 void upstream_h2_leave_all(struct endpoint *endpoint)
 {

@@ -1,10 +1,10 @@
-/* HTTP/2 towards an endpoint: many requests at a time over one connection.
+/* An HTTP/2 connection to an endpoint, which carries many requests at a time.
  *
- * Calls (upstream_h2_stream.h) are its streams. What is to be sent is gathered over a turn
- * of the loop and written once. The connection's window is given back as bytes come, a
- * stream's as its client takes them, so that a slow one holds up nobody else. Full,
- * told to go away, or after its last request, it takes no more calls and closes with
- * the last of those it has. The worker's thread only. */
+ * Each request is a stream (upstream_h2_stream.h). Output is collected during a turn of the
+ * loop and written once. The connection's window reopens as bytes arrive, and a stream's
+ * window as its client takes them, so a slow client blocks no others. A full connection
+ * accepts no new streams. After GOAWAY or its last permitted request, it closes when its
+ * streams have ended. The worker's thread only. */
 #ifndef GW_NODE_PROXY_UPSTREAM_UPSTREAM_H2_H
 #define GW_NODE_PROXY_UPSTREAM_UPSTREAM_H2_H
 
@@ -17,39 +17,40 @@
 struct upstream_h2_stream;
 
 struct upstream_h2 {
-    struct upstream_conn *upstream_conn; /* whose connection it is */
+    struct upstream_conn *upstream_conn; /* the underlying connection */
     nghttp2_session *session;
     struct list_link calls;
-    struct list_link in_endpoint; /* those that take calls */
+    struct list_link in_endpoint; /* linked while it accepts new streams */
     struct list_link in_worker;   /* all */
     struct list_link in_flush;    /* has something to write */
     struct upstream_h2 *next_free;
     uint32_t call_count;
-    uint32_t begun; /* calls so far */
+    uint32_t begun; /* streams so far */
     uint64_t idle_since_ms;
-    uint64_t heard_ms; /* when bytes came last */
+    uint64_t heard_ms; /* when bytes last arrived */
     uint64_t settings_sent_ms;
     uint32_t round_trip_ms; /* until they were acknowledged; 0: not known */
     bool is_settled;        /* its SETTINGS came */
     bool is_leaving;
 };
 
-/* HTTP/2 over the outlet's connection, which has sent nothing yet. NULL: no memory. */
+/* Starts HTTP/2 on a connection that has sent nothing yet. Returns NULL if out of
+ * memory. */
 struct upstream_h2 *upstream_h2_open(struct upstream_conn *upstream_conn);
-/* A call on one that has room and may serve the peer, perhaps still connecting; NULL: there
- * is none. */
+/* Opens a stream on a connection that has capacity and may serve the peer. It may still be
+ * connecting. Returns NULL if there is none. */
 struct upstream *upstream_h2_take(struct endpoint *endpoint, const struct peer *peer);
 bool upstream_h2_has_room(const struct endpoint *endpoint, const struct peer *peer);
-/* Whether the peer has a pinned connection (pin.h) that can take another call. */
+/* Whether the peer has a pinned connection (pin.h) that can take another stream. */
 bool upstream_h2_has_pinned(const struct endpoint *endpoint, const struct peer *peer);
-/* Whether this connection can take another call. */
+/* Whether this connection can take another stream. */
 bool upstream_h2_is_available(const struct upstream_h2 *h2);
-/* A connection without calls; NULL: there is none. */
+/* A connection without streams; NULL: there is none. */
 struct upstream_h2 *upstream_h2_find_idle(const struct endpoint *endpoint);
-/* A call on this one; NULL: no memory. */
+/* Opens a stream on this connection. Returns NULL if out of memory. */
 struct upstream_h2_stream *upstream_h2_call(struct upstream_h2 *h2);
 
-/* From the connection. */
+/* Events of the underlying connection. */
 void upstream_h2_connected(struct upstream_h2 *h2, bool is_there);
 void upstream_h2_received(struct upstream_h2 *h2, struct slice data, int error);
 void upstream_h2_drained(struct upstream_h2 *h2, int error);
@@ -57,15 +58,15 @@ void upstream_h2_closed(struct upstream_h2 *h2);
 /* Removes it from the lists of its endpoint and its worker. May be called twice. */
 void upstream_h2_unlink(struct upstream_h2 *h2);
 
-/* Takes no more calls; closes with the last. */
+/* Accepts no more streams, and closes after the last one. */
 void upstream_h2_leave(struct upstream_h2 *h2);
-/* A call is gone. */
+/* Call it after a stream has ended. */
 void upstream_h2_settle(struct upstream_h2 *h2);
 void upstream_h2_wants_flush(struct upstream_h2 *h2);
 /* Once per turn of the loop. True: there may be more to do. */
 bool upstream_h2_flush_all(struct worker *worker);
 
-/* The endpoint is not called any more. */
+/* Applies upstream_h2_leave to all connections of the endpoint. */
 void upstream_h2_leave_all(struct endpoint *endpoint);
 /* Closes those idle for too long, by pool_idle_ms. */
 void upstream_h2_sweep(struct worker *worker, uint32_t most_ms);

@@ -1,14 +1,14 @@
-/* Events reach a user when nghttp2 is not on the stack, but for interim answers:
- * head, body and end that came in one read are told at once and leave in one write.
- * A call that is over keeps its memory to the end of the turn, since whoever told its
- * user may look at it again. */
+/* Events are delivered when nghttp2 is not on the stack, except for interim responses. So a
+ * head, body and end that arrive in one read are delivered together and forwarded in one
+ * write. A finished stream's memory is kept until the end of the turn, because the code
+ * that delivered its event may still access it. */
 #include "node/proxy/upstream/upstream_h2_stream.h"
 
 #include "node/proxy/upstream/connection_pool.h"
 
 #include <stdlib.h>
 
-/* Of a request: above this its client is read no more, at the lower one it goes on. */
+/* Watermarks of the buffered request body, at which its client is paused and resumed. */
 #define OUT_FULL_BYTES    ((size_t)64 << 10)
 #define OUT_LOW_BYTES     ((size_t)16 << 10)
 #define ANSWER_HEAD_BYTES ((size_t)64 << 10)
@@ -55,7 +55,7 @@ static void grow_window(struct upstream_h2_stream *call)
                                               call->id, (int32_t)size);
 }
 
-/* The window opens for what the user has taken, if it is to go on and there is memory. */
+/* Reopens the window for consumed bytes, unless the stream is paused or memory is short. */
 static void open_window(struct backpressure_wait *wait)
 {
     struct upstream_h2_stream *call = container_of(wait, struct upstream_h2_stream, window);
@@ -187,7 +187,7 @@ static size_t pending(const struct upstream_h2_stream *call)
     return call->out == NULL ? 0 : call->out->size - call->out_at;
 }
 
-/* What stands between the last chunk's size and the empty line. */
+/* Keeps the trailers: the text between the last chunk's size and the empty line. */
 static bool keep_lines(struct upstream_h2_stream *call, struct slice end)
 {
     size_t before = CHUNKED_LAST.size - 2;
@@ -197,8 +197,8 @@ static bool keep_lines(struct upstream_h2_stream *call, struct slice end)
                         slice_sub(end, before, end.size - CHUNKED_LAST.size));
 }
 
-/* What has gone makes room first: an upstream that takes a little at a time never leaves
- * the block empty, and blocks end. */
+/* Compacts the block first. An upstream that reads a little at a time never empties it, and
+ * its size is limited. */
 static bool keep_body(struct upstream_h2_stream *call, struct slice data)
 {
     struct block *out = call->out;
@@ -290,7 +290,7 @@ static bool is_sending(const struct upstream *upstream)
     return !((const struct upstream_h2_stream *)(const void *)upstream)->is_closed;
 }
 
-/* ---- answers ---- */
+/* ---- responses ---- */
 
 static void reset(struct upstream_h2_stream *call, uint32_t error_code)
 {
@@ -332,7 +332,7 @@ bool upstream_h2_stream_field(struct upstream_h2_stream *call, struct slice name
     return h2_fields_add(fields, name, value);
 }
 
-/* NULL: it is none. */
+/* Returns NULL if the head is invalid. */
 static const struct http_message *head_of(struct upstream_h2_stream *call)
 {
     struct head_reader_head *scratch = call->upstream.worker->response;
@@ -410,7 +410,7 @@ void upstream_h2_stream_closed(struct upstream_h2_stream *call, uint32_t error_c
     call->is_closed = true;
     call->is_torn = !call->is_ended;
     call->error_code = error_code;
-    /* The other side spoke of this stream: it is not the connection that had died. */
+    /* The upstream reset this stream, so the connection was not stale. */
     if (call->is_torn)
         call->upstream.has_answered = true;
     has_news(call);
@@ -444,7 +444,7 @@ static enum upstream_part piece(struct upstream *upstream, struct slice *data,
     return call->is_delivered ? UPSTREAM_LAST : UPSTREAM_MORE;
 }
 
-/* ---- telling ---- */
+/* ---- delivering events ---- */
 
 static void fail(struct upstream_h2_stream *call, enum upstream_end end)
 {
@@ -472,7 +472,7 @@ static void tell_body(struct upstream_h2_stream *call, const struct http_message
         call->length_left -= size;
     }
     call->in = in == NULL ? NULL : in->next;
-    call->head.bytes = NULL; /* what it holds outlives the call */
+    call->head.bytes = NULL; /* the block must outlive the stream */
     if (call->trailers.bytes != NULL && upstream->gives_trailers && call->is_ended &&
         call->in == NULL && h2_head_trailers(&call->trailers.fields, true, &lines) &&
         lines.size > 0)
@@ -562,7 +562,7 @@ void upstream_h2_stream_lost(struct upstream_h2_stream *call)
         release(call);
         return;
     }
-    if (call->is_ended && !call->is_torn) { /* the answer is here, whole */
+    if (call->is_ended && !call->is_torn) { /* the whole response has arrived */
         list_remove(&call->link);
         call->h2->call_count--;
         call->h2 = NULL;
@@ -573,12 +573,12 @@ void upstream_h2_stream_lost(struct upstream_h2_stream *call)
                             upstream->has_sent ? UPSTREAM_RESET : UPSTREAM_UNPROCESSED);
 }
 
-/* ---- its end ---- */
+/* ---- closing ---- */
 
 static void give(struct upstream *upstream, bool is_clean)
 {
     struct upstream_h2_stream *call = of(upstream);
-    (void)is_clean; /* a stream leaves nothing behind */
+    (void)is_clean; /* it does not affect the connection */
     reset(call, NGHTTP2_NO_ERROR);
     release(call);
 }
@@ -589,8 +589,8 @@ static void close_it(struct upstream *upstream)
     struct upstream_h2 *h2 = call->h2;
     if (upstream->endpoint == NULL)
         return;
-    /* One that says nothing to anybody any more is not given further calls, nor is one
-     * that did not come to be in time. */
+    /* A connection that has gone silent, or did not connect in time, gets no more
+     * streams. */
     if (h2 != NULL &&
         (!upstream->is_connected ||
          (!upstream->has_answered && call->id > 0 && h2->heard_ms <= call->sent_ms &&

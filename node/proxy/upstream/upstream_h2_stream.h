@@ -1,8 +1,8 @@
-/* A request and its answer as a stream of HTTP/2 (RFC 9113 §8.1).
+/* One request and its response on an upstream HTTP/2 stream (RFC 9113 §8.1).
  *
- * Of the request it holds what flow control does not let go yet, up to a limit; of
- * the answer what its user does not take, never more than the window of the stream,
- * which opens again as that takes it. The worker's thread only. */
+ * It buffers the request bytes that flow control holds back, up to a limit. It also buffers
+ * the response bytes that its user has not taken. Those never exceed the stream's window,
+ * which reopens as they are taken. The worker's thread only. */
 #ifndef GW_NODE_PROXY_UPSTREAM_UPSTREAM_H2_STREAM_H
 #define GW_NODE_PROXY_UPSTREAM_UPSTREAM_H2_STREAM_H
 
@@ -17,46 +17,47 @@ struct h2_part {
 
 struct upstream_h2_stream {
     struct upstream upstream; /* first */
-    struct upstream_h2 *h2;   /* NULL: over */
-    struct list_link link;    /* of its calls */
-    struct list_link in_news; /* the user is to be told something */
+    struct upstream_h2 *h2;   /* NULL: detached from its connection */
+    struct list_link link;    /* in its connection's list of streams */
+    struct list_link in_news; /* linked while an event is pending */
     struct upstream_h2_stream *next_free;
     int32_t id;        /* 0: nothing sent */
     uint64_t sent_ms;  /* when its head went to nghttp2 */
     uint64_t moved_ms; /* when flow control last let bytes of its body go */
 
-    /* Out. */
+    /* The request. */
     struct block *out; /* not with nghttp2 yet; owned */
     size_t out_at;
     struct block *lines; /* trailers; owned */
     bool is_last;        /* nothing is added to `out` any more */
-    bool is_deferred;    /* nghttp2 has been told that there is nothing now */
+    bool is_deferred;    /* nghttp2 was given NGHTTP2_ERR_DEFERRED */
     bool is_queued;      /* the user waits for `drained` */
 
-    /* In. */
+    /* The response. */
     struct h2_part head, trailers;
     struct block *in; /* chain of the body that is not taken yet; owned */
     struct block *in_last;
     struct h2_window growth;
-    size_t unconsumed;               /* taken: its window is not given back yet */
-    struct backpressure_wait window; /* for that, while memory is used up */
+    size_t unconsumed;               /* delivered bytes whose window is not reopened yet */
+    struct backpressure_wait window; /* delays that while memory is used up */
     uint64_t length_left;            /* of the declared Content-Length */
     bool has_length;
     bool has_no_body; /* HEAD, 204 or 304: DATA is discarded */
     bool is_interim;
     bool is_invalid;
-    bool has_head;     /* it waits to be told */
-    bool is_told;      /* the user has it */
+    bool has_head;     /* the final head waits for delivery */
+    bool is_told;      /* the final head was delivered */
     bool is_ended;     /* END_STREAM came */
-    bool is_closed;    /* nghttp2 knows the stream no more */
-    bool is_torn;      /* without an end */
+    bool is_closed;    /* nghttp2 has closed the stream */
+    bool is_torn;      /* closed without END_STREAM */
     bool is_delivered; /* the user has the whole response */
     bool is_paused;
     uint32_t error_code;
 };
 
 struct upstream_h2_stream *upstream_h2_stream_new(struct upstream_h2 *h2);
-/* Its connection stands, or will not; or has ended. The call may be over on return. */
+/* The connection was established, failed to connect, or was lost. The stream may be
+ * released on return. */
 void upstream_h2_stream_connected(struct upstream_h2_stream *call, bool is_there);
 void upstream_h2_stream_lost(struct upstream_h2_stream *call);
 
@@ -70,9 +71,9 @@ void upstream_h2_stream_closed(struct upstream_h2_stream *call, uint32_t error_c
 ssize_t upstream_h2_stream_read(struct upstream_h2_stream *call, uint8_t *to, size_t size,
                                 uint32_t *flags);
 
-/* Tells users what is new. */
+/* Delivers the pending events of all streams. */
 void upstream_h2_stream_tell_all(struct worker *worker);
-/* Calls that are over may be used again from now on. */
+/* Makes finished streams available for reuse. */
 void upstream_h2_stream_recycle(struct worker *worker);
 void upstream_h2_stream_free_all(struct worker *worker);
 

@@ -1,5 +1,5 @@
-/* Joining a snapshot to the worker's live state costs a table look-up per
- * endpoint and service, once per publish; a call then goes by number. */
+/* Linking a runtime config to the worker's live state costs one table lookup per endpoint
+ * and service, once per publish. Requests then use array indexes. */
 #include "node/proxy/upstream/worker_config.h"
 
 #include "base/time.h"
@@ -7,7 +7,7 @@
 
 #include <stdlib.h>
 
-/* Of a route, while a serving that used it is there. */
+/* A route's bulkhead. It lives as long as a worker config that has used it. */
 struct route_gate {
     struct bulkhead_state gate; /* first */
     struct slice route;         /* owned */
@@ -81,7 +81,7 @@ static bool join_service(struct worker_config *serving,
     service->lives = calloc(target->endpoint_count + 1, sizeof(struct endpoint_live *));
     if (service->live == NULL || service->endpoints == NULL || service->lives == NULL)
         return false;
-    /* Where all are new, as at the start, nobody starts slowly. */
+    /* Slow start does not apply if all endpoints are new, as at startup. */
     bool was_served = service->live->refs > 1;
     for (uint32_t i = 0; i < target->endpoint_count; i++) {
         const struct target_endpoint *from = &target->endpoints[i];
@@ -92,7 +92,7 @@ static bool join_service(struct worker_config *serving,
             return false;
         if (endpoint->refs == 1)
             endpoint->live.since_us = was_served ? time_monotonic_us() : 0;
-        if (from->weight == 0) /* with weight again it is back, as from being down */
+        if (from->weight == 0) /* regaining weight counts as recovering */
             endpoint->live.was_down = true;
         service->lives[i] = &endpoint->live;
         if (!pool_endpoint_secure(endpoint, target->tls, endpoint_name_of_server(from)))

@@ -1,8 +1,8 @@
-/* A snapshot as one worker serves it: the snapshot's dense numbers joined to what
- * the worker knows of the same endpoints, services and routes.
+/* A runtime config as one worker serves it. It maps the config's indexes to the worker's
+ * live state of the same endpoints, services and routes.
  *
- * Shares one reference of the snapshot; pinned by a plain count per exchange and
- * listening socket, and gone with the last pin. The worker's thread only. */
+ * It holds one reference of the runtime config. Each exchange and acceptor pins it with a
+ * non-atomic count, and the last unpin frees it. The worker's thread only. */
 #ifndef GW_NODE_PROXY_UPSTREAM_WORKER_CONFIG_H
 #define GW_NODE_PROXY_UPSTREAM_WORKER_CONFIG_H
 
@@ -10,7 +10,7 @@
 #include "node/proxy/worker/worker_internal.h"
 
 struct worker_config_service {
-    const struct target_service *target; /* borrowed from the snapshot */
+    const struct target_service *target; /* borrowed from the runtime config */
     struct service_live *live;
     struct endpoint **endpoints;  /* by index; an entry is NULL when out of memory */
     struct endpoint_live **lives; /* the same, for balance_pick */
@@ -34,8 +34,8 @@ struct worker_config {
     uint32_t plan_count;
 };
 
-/* Takes the reference of the snapshot, also on failure. Pinned once. NULL: out of memory.
- */
+/* Takes the reference of `runtime`, even on failure. The result is pinned once. Returns
+ * NULL if out of memory. */
 struct worker_config *worker_config_new(struct worker *worker,
                                         struct runtime_config *runtime);
 static inline struct worker_config *worker_config_pin(struct worker_config *serving)
@@ -54,7 +54,7 @@ worker_config_other(struct worker_config *serving, const struct target_service *
     return first->is_strictly_local && !other->is_strictly_local ? service->in_region
                                                                  : service;
 }
-/* NULL is fine. */
+/* Accepts NULL. */
 void worker_config_unpin(struct worker_config *serving);
 /* The bulkhead of the plan's route; the same over changes of the configuration. NULL: out
  * of memory. */

@@ -1,10 +1,10 @@
-/* One sum, looked at where something new would begin. Blocks that are kept for
- * their next use do not count: buffer_pool.c bounds them by itself. */
+/* The sum is checked wherever new work would begin. Free blocks that are kept for reuse do
+ * not count: buffer_pool.c limits those. */
 #include "node/proxy/worker/memory_limit.h"
 
 #include "node/proxy/worker/worker_internal.h"
 
-/* Above the limit by so much (a quarter) nothing is given to anybody. */
+/* The hard limit, a quarter above the budget: no more buffers are handed out. */
 #define BUDGET_HARD(limit) ((limit) + (limit) / 4)
 
 /* Smaller changes are not published, so ordinary requests do not write to the shared sum.

@@ -1,6 +1,6 @@
-/* How late the loop is costs nothing to know: a request's start is taken anyway, and the
- * loop knows when its turn began. What that misses, a thread that waits for the processor
- * before its turn, makes the next one longer. */
+/* Measuring the loop's lag is free: a request's start time is read anyway, and the loop
+ * knows when its turn began. This misses time spent waiting for a processor before a turn,
+ * but that makes the next turn longer. */
 #include "node/proxy/worker/overload.h"
 
 #include "node/proxy/worker/worker_internal.h"

@@ -1,5 +1,5 @@
-/* Names of a query are compared as they were sent and, so that an encoding hides nothing,
- * any name with one in it counts as hidden. */
+/* Query parameter names are compared without decoding. So that percent-encoding cannot
+ * bypass redaction, the value of any name that uses it is hidden. */
 #include "node/proxy/worker/redact.h"
 
 #define HIDDEN SLICE("***")
@@ -25,7 +25,7 @@ static void add(struct text *text, struct slice s)
     text->size += s.size;
 }
 
-/* A list of NAME=VALUE, the values of some not told: a query, or cookies. */
+/* Appends a query or cookies, a list of NAME=VALUE, and hides the values of `names`. */
 static void add_pairs(struct text *text, struct slice pairs, char separator,
                       const struct access_names *names)
 {

@@ -1,4 +1,4 @@
-/* Not secret, only unlike any other: 32 bits of chance per worker and start. */
+/* IDs are unique but not secret: each worker draws 32 random bits when it starts. */
 #include "node/proxy/worker/request_id.h"
 
 #include <stdio.h>

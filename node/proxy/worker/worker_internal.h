@@ -104,8 +104,7 @@ struct worker_tracing {
     struct spans *spans; /* borrowed; NULL: none are exported */
     struct buffer span;  /* the one that is being written */
     struct metric_cell *dropped;
-    uint32_t
-        untrusted_left; /* traces that untrusted clients may still ask for this second */
+    uint32_t untrusted_left; /* traces that untrusted clients may still start this second */
 };
 
 enum drain_phase { DRAIN_NONE, DRAIN_ANNOUNCED, DRAIN_CLOSED, DRAIN_DONE };

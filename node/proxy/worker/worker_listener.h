@@ -10,7 +10,7 @@ struct worker_listener {
     struct worker *worker;
     struct worker_config *serving;                /* pinned; the newest that has it */
     const struct runtime_config_listener *config; /* in `serving` */
-    bool is_closing; /* it accepts no more, and its clients are told to close */
+    bool is_closing; /* it accepts no more, and asks its clients to close */
     uint16_t port;
     char name[64];
 };

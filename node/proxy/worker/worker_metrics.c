@@ -1,5 +1,5 @@
-/* Metrics cells by name, found once. Creating a series takes the registry's lock
- * and memory; that happens the first time a route gives a status, not again. */
+/* Each metric cell is looked up once. Creating a series takes the registry's lock and
+ * allocates, which happens only the first time that a route returns a status. */
 #include "node/proxy/worker/worker_metrics.h"
 
 #include "base/prefetch.h"
@@ -471,7 +471,7 @@ void worker_metrics_handshake(struct worker_metrics *counts, struct metric_cell 
     metric_add(cells[result], 1);
 }
 
-/* Looked up each time: it is a fault of who is configured in front, and ends there. */
+/* Not cached: this happens only while a proxy in front is misconfigured. */
 void worker_metrics_proxy_refused(struct worker_metrics *counts, struct slice listener)
 {
     struct buffer labels;

@@ -1,7 +1,7 @@
-/* The metrics of a worker. Cells are looked up in the registry at the first use
- * of a label and kept, per route and service, over changes of the configuration;
- * after that a count is an addition. The number of routes told apart is limited;
- * above it they count as _other. The worker's thread only. */
+/* The metrics of a worker. A cell is looked up in the registry when its labels are first
+ * used, and is cached per route and service across configuration changes. After that,
+ * counting is one addition. Routes beyond a limit are counted as `_other`. The worker's
+ * thread only. */
 #ifndef GW_NODE_PROXY_WORKER_WORKER_METRICS_H
 #define GW_NODE_PROXY_WORKER_WORKER_METRICS_H
 
@@ -18,9 +18,9 @@ struct worker_metrics_code {
     struct metric_cell *cell;
 };
 
-/* Of one route. */
+/* The metrics of one route. */
 struct route_counts {
-    /* All that a request like the last one needs, side by side. */
+    /* The cells that the last request used, kept together for the cache. */
     struct worker_metrics_code last;
     struct metric_histogram *last_duration;
     struct metric_cell *request_bytes, *response_bytes;
@@ -38,7 +38,7 @@ enum outcome {
     OUTCOME_SUCCESS,
     OUTCOME_ERROR_STATUS, /* 5xx */
     OUTCOME_CONNECT_FAILURE,
-    OUTCOME_TLS_FAILURE, /* connected, but no more */
+    OUTCOME_TLS_FAILURE, /* TCP connected, but TLS failed */
     OUTCOME_TIMEOUT,
     OUTCOME_RESET,
     OUTCOME_INVALID,
@@ -46,10 +46,10 @@ enum outcome {
     OUTCOME_COUNT
 };
 
-/* "connect_failure". */
+/* The label of an outcome, such as "connect_failure". */
 struct slice outcome_word(enum outcome outcome);
 
-/* Of one endpoint. */
+/* The metrics of one endpoint. */
 struct endpoint_counts {
     struct metric_cell *outcomes[OUTCOME_COUNT];
 };
@@ -63,7 +63,7 @@ enum retry_result {
     RETRY_RESULT_COUNT
 };
 
-/* Of one service. */
+/* The metrics of one service. */
 struct service_counts {
     struct metric_histogram *duration;
     struct metric_cell *retries[RETRY_RESULT_COUNT];
@@ -74,7 +74,7 @@ struct service_counts {
 
 enum limit_result { LIMIT_ADMITTED, LIMIT_REFUSED, LIMIT_WOULD_REFUSE, LIMIT_RESULT_COUNT };
 
-/* Why a Policy let a call not pass; WOULD_FORBID: a dry run. */
+/* Why a Policy rejected a request. WOULD_FORBID is for a dry run. */
 enum refusal_result {
     REFUSAL_MISSING,
     REFUSAL_INVALID,
@@ -83,16 +83,16 @@ enum refusal_result {
     REFUSAL_RESULT_COUNT
 };
 
-/* Of one Policy. */
+/* The metrics of one Policy. */
 struct limit_counts {
     struct metric_cell *results[LIMIT_RESULT_COUNT];
     struct metric_cell *refusals[REFUSAL_RESULT_COUNT];
 };
 
-/* What a connection of HTTP/2 had too much of, and ended for. */
+/* The limit for which an HTTP/2 connection was closed. */
 enum h2_excess { H2_EXCESS_RESETS, H2_EXCESS_CONTROL, H2_EXCESS_HEAD, H2_EXCESS_COUNT };
 
-/* Calls relayed to other gateways (out), and for them (in); and those that were not. */
+/* Requests relayed to (out) or from (in) other gateways, and failures to relay. */
 enum relay_count {
     RELAY_OUT,
     RELAY_OUT_SURPLUS,
@@ -115,7 +115,7 @@ struct worker_metrics {
     struct route_counts *unmatched; /* no route: "_none" */
     struct metric_cell *h2_excesses[H2_EXCESS_COUNT];
     struct metric_cell *relays[RELAY_COUNT];
-    uint64_t answered, failed; /* requests in all; failed: 5xx, or cut short */
+    uint64_t answered, failed; /* request totals; failed: 5xx or aborted */
 };
 
 /* False: out of memory. */
@@ -128,14 +128,14 @@ struct route_counts *worker_metrics_route(struct worker_metrics *counts,
 void worker_metrics_request(struct worker_metrics *counts, struct route_counts *route,
                             enum http_method method, unsigned status, uint64_t duration_us,
                             uint64_t request_bytes, uint64_t response_bytes);
-/* worker_metrics_request follows soon: what it will write to is fetched meanwhile. */
+/* Prefetches the cells that worker_metrics_request will soon write. */
 void worker_metrics_expect(const struct route_counts *route);
 void worker_metrics_reason(struct worker_metrics *counts, struct route_counts *route,
                            enum reason reason);
-/* A connection that is not HTTP is over. */
+/* Counts a proxied TCP connection that has ended. */
 void worker_metrics_raw(struct worker_metrics *counts, struct route_counts *route,
                         enum reason reason);
-/* One more tunnel of the route, or one less. */
+/* Counts a tunnel that begins or ends. */
 void worker_metrics_tunnel(struct worker_metrics *counts, struct route_counts *route,
                            bool begins);
 void worker_metrics_attempt(struct worker_metrics *counts, struct endpoint_counts *endpoint,
@@ -144,7 +144,7 @@ void worker_metrics_attempt(struct worker_metrics *counts, struct endpoint_count
 void worker_metrics_upstream_duration(struct worker_metrics *counts,
                                       struct service_counts *service, struct slice name,
                                       uint64_t duration_us);
-/* Cut, since its endpoint was removed long enough ago. */
+/* Counts a request that was aborted because its endpoint's drain time ran out. */
 void worker_metrics_drain_cut(struct worker_metrics *counts, struct service_counts *service,
                               struct slice name);
 void worker_metrics_hedge(struct worker_metrics *counts, struct service_counts *service,
@@ -161,15 +161,15 @@ void worker_metrics_limit(struct worker_metrics *counts, struct slice limit,
                           enum limit_result result);
 void worker_metrics_refusal(struct worker_metrics *counts, struct slice policy,
                             enum refusal_result result);
-/* Callers that were forgotten before their time, for want of room. */
+/* Counts rate limit keys that were evicted early because the table was full. */
 void worker_metrics_limit_evicted(struct worker_metrics *counts, uint64_t count);
 enum handshake_result { HANDSHAKE_FULL, HANDSHAKE_RESUMED, HANDSHAKE_FAILED };
 #define WORKER_METRICS_HANDSHAKES 3
 void worker_metrics_handshake(struct worker_metrics *counts, struct metric_cell **cells,
                               struct slice listener, enum handshake_result result);
-/* A connection that was to begin with the PROXY protocol's header and did not. */
+/* Counts a connection that lacked the required PROXY protocol header. */
 void worker_metrics_proxy_refused(struct worker_metrics *counts, struct slice listener);
-/* Why a connection of TLS that is passed through goes nowhere. */
+/* Why a TLS passthrough connection was rejected. */
 enum hello_refusal {
     HELLO_NOT_TLS,
     HELLO_MALFORMED,
