@@ -92,7 +92,9 @@ static void publish(struct worker *worker, struct command *command)
         struct worker_config *serving = worker_config_new(worker, runtime);
         if (serving == NULL) {
             log_event(LOG_ERROR, "proxy", "snapshot not adopted: out of memory",
-                      LOG_U64("worker", worker->number));
+                      LOG_U64("worker", worker->number),
+                      LOG_MESSAGE(
+                          "a worker could not apply the new configuration: out of memory"));
             close_descriptors(command);
             return;
         }

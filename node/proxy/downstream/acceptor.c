@@ -116,7 +116,8 @@ static void socket_open(struct acceptor *acceptor, int fd, uint64_t id)
     if (listener_open(&socket->listener, &acceptor->listener.worker->uv, fd, on_accepted,
                       socket, &err) != GW_OK) {
         log_event(LOG_ERROR, "proxy", "listener not served",
-                  LOG_STR("listener", acceptor->listener.name), LOG_STR("error", err.text));
+                  LOG_STR("listener", acceptor->listener.name), LOG_STR("error", err.text),
+                  LOG_MESSAGE("cannot accept connections on a socket of this Listener"));
         free(socket);
         return;
     }

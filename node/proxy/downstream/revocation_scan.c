@@ -51,7 +51,8 @@ static void report_exchange(const struct exchange *exchange, enum revocation_tar
               LOG_SLICE("consumer", exchange->consumer),
               LOG_SLICE("route", grant_current_route(exchange)),
               LOG_SLICE("admitted_by", exchange->plan->route),
-              LOG_SLICE("request_id", exchange->request_id));
+              LOG_SLICE("request_id", exchange->request_id),
+              LOG_MESSAGE("ended a request or tunnel because its access was revoked"));
 }
 
 static void report_connection(const struct client *client)
@@ -64,7 +65,8 @@ static void report_connection(const struct client *client)
               LOG_STR("kind", target_words[REVOCATION_OF_CONNECTION]),
               LOG_SLICE("cause", revocation_word(cause)),
               LOG_STR("listener", peer->listener->name), LOG_SLICE("client", peer_ip(peer)),
-              LOG_SLICE("subject", peer_subject(peer)));
+              LOG_SLICE("subject", peer_subject(peer)),
+              LOG_MESSAGE("closing a connection because its access was revoked"));
 }
 
 /* ---- marks ---- */

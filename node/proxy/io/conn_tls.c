@@ -99,7 +99,7 @@ bool conn_tls_state_init(struct conn_tls_state *io)
     io->send_vec = malloc(RECORD_BYTES);
     io->out = malloc(OUT_BYTES);
     io->method =
-        BIO_meth_new(BIO_get_new_index() | BIO_TYPE_SOURCE_SINK, "a flow of the worker");
+        BIO_meth_new(BIO_get_new_index() | BIO_TYPE_SOURCE_SINK, "worker connection");
     if (io->plain == NULL || io->send_vec == NULL || io->out == NULL ||
         io->method == NULL || BIO_meth_set_read_ex(io->method, bio_read) != 1 ||
         BIO_meth_set_write_ex(io->method, bio_write) != 1 ||

@@ -55,7 +55,9 @@ static bool suspect(struct endpoint *endpoint)
                            wait_ms(endpoint) + 2 * SLOW_INTERVAL_MS))
         return false;
     log_event(LOG_INFO, "proxy", "connect failed: other endpoints are preferred",
-              LOG_SLICE("endpoint", endpoint->key));
+              LOG_SLICE("endpoint", endpoint->key),
+              LOG_MESSAGE("could not connect to the endpoint; requests go to other "
+                          "endpoints where possible"));
     return true;
 }
 
@@ -165,7 +167,8 @@ void reconnect_note_success(struct endpoint *endpoint)
 {
     if (suspicion_connected(endpoint->live.suspicion))
         log_event(LOG_INFO, "proxy", "endpoint accepts connections again",
-                  LOG_SLICE("endpoint", endpoint->key));
+                  LOG_SLICE("endpoint", endpoint->key),
+                  LOG_MESSAGE("the endpoint accepts connections again"));
 }
 
 void reconnect_check(struct endpoint *endpoint)

@@ -22,5 +22,6 @@ void tls_report_failure(const struct endpoint *endpoint, const char *cause)
         return;
     log_event(LOG_WARN, "proxy", "upstream TLS failed",
               LOG_SLICE("endpoint", endpoint->key),
-              LOG_SLICE("server_name", endpoint->server_name), LOG_STR("why", cause));
+              LOG_SLICE("server_name", endpoint->server_name), LOG_STR("why", cause),
+              LOG_MESSAGE("TLS with an upstream endpoint failed"));
 }

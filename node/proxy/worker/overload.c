@@ -7,7 +7,7 @@
 
 #include <assert.h>
 
-static_assert(SHEDDING_TIERS == POLICY_TIERS, "a ration counts each tier");
+static_assert(SHEDDING_TIERS == POLICY_TIERS, "shedding must count every tier");
 
 static const char *const names[POLICY_TIERS] = {"best-effort", "batch", "low",
                                                 "normal",      "high",  "critical"};
