@@ -56,7 +56,7 @@ struct command {
 
 /* ---- on the worker's thread ---- */
 
-static void say_serves(struct worker *worker)
+static void report_revision(struct worker *worker)
 {
     if (worker->control == NULL)
         return;
@@ -116,7 +116,7 @@ static void publish(struct worker *worker, struct command *command)
     fd_limit_update(worker, worker->serving->runtime);
     worker->health_state = runtime_config_health_state(worker->serving->runtime);
     overload_set(worker, worker->serving->runtime);
-    say_serves(worker);
+    report_revision(worker);
 }
 
 static void on_prepare_closed(uv_handle_t *handle)
@@ -233,7 +233,7 @@ static void on_prepare(uv_prepare_t *prepare)
 }
 
 /* The loop may be late without a long turn, if other threads occupy the core. */
-static void tell_lag(struct worker *worker, uint64_t now_ms)
+static void publish_lag(struct worker *worker, uint64_t now_ms)
 {
     uint64_t due_ms = worker->swept_ms + CORE_SWEEP_MS;
 
@@ -254,7 +254,7 @@ static void on_sweep(struct wheel_timer *timer, uint64_t now_ms)
 {
     struct worker *worker = container_of(timer, struct worker, sweep);
     set_wall_clock(worker);
-    tell_lag(worker, now_ms);
+    publish_lag(worker, now_ms);
     access_sweep(worker);
     tracing_sweep(worker);
     reclaim_memory(worker);
@@ -290,7 +290,7 @@ static void run(void *argument)
 /* ---- any thread ---- */
 
 /* Wakes the loop, which runs bulkhead_queue_run before it sleeps again. */
-static void on_called(struct zone_waiter *waker)
+static void on_woken(struct zone_waiter *waker)
 {
     struct worker *worker = container_of(waker, struct worker, waker);
 
@@ -356,7 +356,7 @@ enum result worker_start(const struct worker_options *options, struct worker **r
     list_init(&worker->queues.bulkheads);
     list_init(&worker->queues.for_connection);
     list_init(&worker->queues.slot_holders);
-    worker->waker.called = on_called;
+    worker->waker.called = on_woken;
     revocation_init(&worker->revocation);
     list_init(&worker->acceptors);
     list_init(&worker->clients);

@@ -23,7 +23,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-static struct client *client_of_flow(struct conn *conn)
+static struct client *client_of_conn(struct conn *conn)
 {
     return container_of(conn, struct client, conn);
 }
@@ -37,7 +37,7 @@ static struct client *client_of_downstream(struct downstream *downstream)
 
 static void on_closed(struct conn *conn)
 {
-    struct client *client = client_of_flow(conn);
+    struct client *client = client_of_conn(conn);
     struct worker *worker = client->downstream.worker;
     struct acceptor *acceptor = acceptor_of(&client->peer);
     block_give(&worker->blocks, client->carry);
@@ -111,8 +111,8 @@ static void shut_down(struct downstream *downstream)
                             conn_is_writing(&client->conn) ? CONN_QUEUED : CONN_SENT);
 }
 
-static enum conn_result send_answer(struct downstream *downstream,
-                                    struct send_vec *send_vec)
+static enum conn_result send_response(struct downstream *downstream,
+                                      struct send_vec *send_vec)
 {
     struct client *client = client_of_downstream(downstream);
     unsigned count;
@@ -160,7 +160,7 @@ void client_end(struct client *client)
 
 static void on_drained(struct conn *conn, int error)
 {
-    struct client *client = client_of_flow(conn);
+    struct client *client = client_of_conn(conn);
     if (error != 0) {
         client_close(client);
         return;
@@ -382,7 +382,7 @@ static uint64_t held_bytes(const struct downstream *downstream)
 }
 
 static const struct downstream_type downstream_type = {
-    .send = send_answer,
+    .send = send_response,
     .is_writing = is_writing,
     .unblock = unblock,
     .done = exchange_done,
@@ -424,7 +424,7 @@ static void on_end(struct client *client, int error)
 /* A tunnel first passes on the bytes that it has not read yet. */
 static void on_hung_up(struct conn *conn, bool has_failed)
 {
-    struct client *client = client_of_flow(conn);
+    struct client *client = client_of_conn(conn);
     const struct exchange *exchange = client->downstream.exchange;
 
     if (exchange == NULL || exchange->is_raw || exchange->phase == PHASE_TUNNEL)
@@ -548,7 +548,7 @@ static void take(struct client *client, struct slice data)
 }
 
 /* Processes the bytes after the PROXY protocol header as if they had just been read. */
-static void begin_behind(struct client *client, struct slice data)
+static void begin_after_proxy_header(struct client *client, struct slice data)
 {
     bool is_tls = client->peer.listener->config->tls != NULL;
     if (!begin_tls(client))
@@ -565,7 +565,7 @@ static void begin_behind(struct client *client, struct slice data)
     }
 }
 
-static void read_preface(struct client *client, struct slice data)
+static void read_proxy_header(struct client *client, struct slice data)
 {
     struct worker *worker = client->downstream.worker;
     struct block *carry;
@@ -589,17 +589,17 @@ static void read_preface(struct client *client, struct slice data)
     carry = client->carry;
     client->carry = NULL;
     client->state = CLIENT_IDLE;
-    begin_behind(client, data);
+    begin_after_proxy_header(client, data);
     block_give(&worker->blocks, carry);
 }
 
 static void on_read(struct conn *conn, struct slice data, int error)
 {
-    struct client *client = client_of_flow(conn);
+    struct client *client = client_of_conn(conn);
     if (error != 0)
         on_end(client, error);
     else if (client->state == CLIENT_PREFACE)
-        read_preface(client, data);
+        read_proxy_header(client, data);
     else
         take(client, data);
 }
@@ -611,7 +611,7 @@ static void on_connected(struct conn *conn, int error)
 
 static void on_secured(struct conn *conn, int error)
 {
-    struct client *client = client_of_flow(conn);
+    struct client *client = client_of_conn(conn);
     struct worker *worker = client->downstream.worker;
     struct acceptor *acceptor = acceptor_of(&client->peer);
     X509 *certificate = error == 0 ? conn_tls_peer(conn) : NULL;

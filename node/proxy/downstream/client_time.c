@@ -116,7 +116,7 @@ void client_time_dismiss(struct client *client)
 }
 
 /* Checks the rate of the body at the end of a window. */
-static void judge_body(struct client *client, uint64_t now_ms)
+static void check_body_rate(struct client *client, uint64_t now_ms)
 {
     struct exchange *exchange = client->downstream.exchange;
     const struct runtime_config_listener *config = client->peer.listener->config;
@@ -141,7 +141,7 @@ static void judge_body(struct client *client, uint64_t now_ms)
 }
 
 /* The request goes on while its body still moves to the upstream. */
-static void judge_half_close(struct client *client, uint64_t now_ms)
+static void check_half_close(struct client *client, uint64_t now_ms)
 {
     const struct exchange *exchange = client->downstream.exchange;
     const uint64_t due_ms =
@@ -176,9 +176,9 @@ void client_time_due(struct deadline *deadline, uint64_t now_ms)
     }
     if (client->state == CLIENT_EXCHANGE && !conn_is_writing(&client->conn)) {
         if (client->half_close == HALF_CLOSE_TIMED && client->downstream.exchange != NULL)
-            judge_half_close(client, now_ms);
+            check_half_close(client, now_ms);
         else
-            judge_body(client, now_ms);
+            check_body_rate(client, now_ms);
         return;
     }
     if (client->state == CLIENT_EXCHANGE ||

@@ -438,7 +438,7 @@ static uint64_t stream_progress_ms(struct h2_stream *stream, uint64_t delivered_
 
 /* Resets the connection, or single streams, if the client accepted nothing for
  * `writeStall`. */
-static void look_for_stalls(struct h2_session *session, uint64_t now_ms)
+static void check_write_stalls(struct h2_session *session, uint64_t now_ms)
 {
     struct client *client = session->client;
     const uint32_t stall_ms = h2_session_config(session)->write_stall_ms;
@@ -476,7 +476,7 @@ void h2_session_due(struct h2_session *session, uint64_t now_ms)
     if (session->going == H2_ENDING) {
         client_close(session->client);
     } else if (session->stall_due_ms != 0 && session->stall_due_ms <= now_ms) {
-        look_for_stalls(session, now_ms);
+        check_write_stalls(session, now_ms);
     } else if (session->stream_count > 0 &&
                !(awaits_head(session) && session->head_due_ms <= now_ms)) {
         h2_session_rearm(session); /* a stream began in this turn, before the flush */
@@ -591,23 +591,24 @@ void h2_session_close(struct h2_session *session)
 
 bool h2_session_start_worker(struct worker *worker)
 {
-    nghttp2_session_callbacks *calls;
+    nghttp2_session_callbacks *callbacks;
     list_init(&worker->h2_server.flushes);
     h2_memory_init(&worker->h2_memory);
     if (nghttp2_session_callbacks_new(&worker->h2_server.callbacks) != 0 ||
         nghttp2_option_new(&worker->h2_server.option) != 0)
         return false;
-    calls = worker->h2_server.callbacks;
-    nghttp2_session_callbacks_set_on_begin_headers_callback(calls, on_begin_headers);
-    nghttp2_session_callbacks_set_on_header_callback(calls, on_header);
+    callbacks = worker->h2_server.callbacks;
+    nghttp2_session_callbacks_set_on_begin_headers_callback(callbacks, on_begin_headers);
+    nghttp2_session_callbacks_set_on_header_callback(callbacks, on_header);
     /* Otherwise nghttp2 would drop an invalid header and continue the request. */
-    nghttp2_session_callbacks_set_on_invalid_header_callback(calls, on_header);
-    nghttp2_session_callbacks_set_on_frame_recv_callback(calls, on_frame);
-    nghttp2_session_callbacks_set_on_data_chunk_recv_callback(calls, on_data);
-    nghttp2_session_callbacks_set_on_invalid_frame_recv_callback(calls, on_invalid_frame);
-    nghttp2_session_callbacks_set_on_stream_close_callback(calls, on_stream_close);
-    nghttp2_session_callbacks_set_on_frame_send_callback(calls, on_sent);
-    nghttp2_session_callbacks_set_send_data_callback(calls, on_send_data);
+    nghttp2_session_callbacks_set_on_invalid_header_callback(callbacks, on_header);
+    nghttp2_session_callbacks_set_on_frame_recv_callback(callbacks, on_frame);
+    nghttp2_session_callbacks_set_on_data_chunk_recv_callback(callbacks, on_data);
+    nghttp2_session_callbacks_set_on_invalid_frame_recv_callback(callbacks,
+                                                                 on_invalid_frame);
+    nghttp2_session_callbacks_set_on_stream_close_callback(callbacks, on_stream_close);
+    nghttp2_session_callbacks_set_on_frame_send_callback(callbacks, on_sent);
+    nghttp2_session_callbacks_set_send_data_callback(callbacks, on_send_data);
     nghttp2_option_set_no_auto_window_update(worker->h2_server.option, 1);
     nghttp2_option_set_no_closed_streams(worker->h2_server.option, 1);
     nghttp2_option_set_max_send_header_block_length(worker->h2_server.option,

@@ -422,7 +422,7 @@ void h2_stream_reset(struct h2_stream *stream, uint32_t error_code)
     h2_session_wants_flush(stream->session);
 }
 
-static void abort_answer(struct downstream *downstream)
+static void abort_response(struct downstream *downstream)
 {
     h2_stream_reset(stream_of(downstream), NGHTTP2_INTERNAL_ERROR);
 }
@@ -440,8 +440,8 @@ static const struct downstream_type downstream_type = {
     .is_writing = is_writing,
     .unblock = unblock,
     .done = done,
-    .abort = abort_answer,
-    .close = abort_answer,
+    .abort = abort_response,
+    .close = abort_response,
     .held_bytes = held_bytes,
 };
 

@@ -5,9 +5,9 @@
 
 #include "node/proxy/forward/exchange_lifecycle.h"
 
-static ssize_t read_answer(nghttp2_session *nghttp2, int32_t id, uint8_t *buf,
-                           size_t length, uint32_t *flags, nghttp2_data_source *source,
-                           void *user_data);
+static ssize_t read_response(nghttp2_session *nghttp2, int32_t id, uint8_t *buf,
+                             size_t length, uint32_t *flags, nghttp2_data_source *source,
+                             void *user_data);
 
 static void fill(nghttp2_nv *to, const struct h2_field *from, size_t count)
 {
@@ -39,7 +39,7 @@ static bool submit_head(struct h2_stream *stream, struct slice head, bool is_all
         return nghttp2_submit_headers(nghttp2_of(stream), NGHTTP2_FLAG_NONE, stream->id,
                                       NULL, values, count, NULL) == 0;
     nghttp2_data_provider provider = {.source = {.ptr = stream},
-                                      .read_callback = read_answer};
+                                      .read_callback = read_response};
     stream->has_answered = true;
     return nghttp2_submit_response(nghttp2_of(stream), stream->id, values, count,
                                    is_all ? NULL : &provider) == 0;
@@ -59,9 +59,9 @@ static bool submit_trailers(struct h2_stream *stream)
 
 /* nghttp2 asks for up to `length` bytes, as the windows allow. h2_session.c copies them
  * when it writes the frame. */
-static ssize_t read_answer(nghttp2_session *nghttp2, int32_t id, uint8_t *buf,
-                           size_t length, uint32_t *flags, nghttp2_data_source *source,
-                           void *user_data)
+static ssize_t read_response(nghttp2_session *nghttp2, int32_t id, uint8_t *buf,
+                             size_t length, uint32_t *flags, nghttp2_data_source *source,
+                             void *user_data)
 {
     struct h2_stream *stream = source->ptr;
     size_t pending = stream->out_bytes;
@@ -140,7 +140,7 @@ static bool append(struct h2_stream *stream, struct slice data)
 }
 
 /* Keeps the trailer lines from the end of a chunked body. */
-static bool keep_lines(struct h2_stream *stream, struct slice end)
+static bool keep_trailers(struct h2_stream *stream, struct slice end)
 {
     if (end.size <= CHUNKED_LAST.size)
         return true;
@@ -159,7 +159,7 @@ enum conn_result h2_stream_send(struct downstream *downstream, struct send_vec *
         if (!append(stream, slice_of(send_vec->bufs[i].base, send_vec->bufs[i].len)))
             return CONN_FAILED;
     if (send_vec->is_last) {
-        if (!keep_lines(stream, send_vec->end))
+        if (!keep_trailers(stream, send_vec->end))
             return CONN_FAILED;
         stream->answer_ended = true;
     }

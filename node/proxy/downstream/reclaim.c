@@ -12,9 +12,9 @@
 /* One more client is closed for each so many that were scanned. */
 #define STEPS_EACH 512u
 /* The newest clients, one in so many, are spared: they have had no time to send. */
-#define SPARED_PART 8u
-#define LOOK_MS     100u
-#define CALL_MS     5u
+#define SPARED_PART      8u
+#define SCAN_INTERVAL_MS 100u
+#define WAKE_INTERVAL_MS 5u
 
 /* ---- sockets ---- */
 
@@ -39,7 +39,7 @@ static bool has_request(const struct client *client)
 
 /* On HTTP/1 the deadline shows how long the client has been idle; without one, it counts
  * as idle. On HTTP/2 any byte moves the deadline, so it cannot be used. */
-static bool has_rested(const struct client *client)
+static bool is_long_idle(const struct client *client)
 {
     const struct runtime_config_listener *config = client->peer.listener->config;
     const uint64_t now_ms = core_now_ms(client->downstream.worker);
@@ -66,7 +66,7 @@ static bool is_suspect(const struct client *client)
 {
     if (client->conn.is_suspect && client->state != CLIENT_LINGER)
         return true;
-    return is_new(client) && (is_in_head(client) || has_rested(client));
+    return is_new(client) && (is_in_head(client) || is_long_idle(client));
 }
 
 /* `steps`: how many clients were scanned so far. */
@@ -105,14 +105,14 @@ static bool has_even_share(const struct worker *worker)
 
 /* Wakes the other workers to make room. Meanwhile, new clients may use half of the reserve
  * for upstream connections. */
-static bool borrow_room(struct worker *worker)
+static bool borrow_from_reserve(struct worker *worker)
 {
     struct fd_limit *sockets = &worker->fd_limit;
     const bool has_room = fd_limit_publish(worker) <
                           sockets->full + (sockets->node_limit - sockets->full) / 2;
 
     if (core_now_ms(worker) >= sockets->next_call_ms) {
-        sockets->next_call_ms = core_now_ms(worker) + CALL_MS;
+        sockets->next_call_ms = core_now_ms(worker) + WAKE_INTERVAL_MS;
         shared_zone_call(&worker->shared_counters->shared_zone, &worker->waker);
     }
     return has_room;
@@ -131,16 +131,16 @@ bool reclaim_socket(struct worker *worker)
     if (is_enough(worker, 0))
         return true;
     if (!has_even_share(worker))
-        return borrow_room(worker);
+        return borrow_from_reserve(worker);
     if (core_now_ms(worker) < worker->fd_limit.next_look_ms)
         return false;
     displace(worker, is_suspect, &steps);
     if (!is_enough(worker, steps))
         pool_close_rested(worker, RECLAIM_IDLE_MS);
-    displace(worker, has_rested, &steps);
+    displace(worker, is_long_idle, &steps);
     displace(worker, is_new, &steps);
     if (!is_enough(worker, steps))
-        worker->fd_limit.next_look_ms = core_now_ms(worker) + LOOK_MS;
+        worker->fd_limit.next_look_ms = core_now_ms(worker) + SCAN_INTERVAL_MS;
     return is_enough(worker, 0);
 }
 
@@ -155,7 +155,7 @@ static size_t held_idle(const struct client *client)
 
 /* Closes idle connections if that frees enough for requests. Otherwise a node that is full
  * of them would serve no request until their idle timeout. */
-static void make_room(struct worker *worker)
+static void close_idle_clients(struct worker *worker)
 {
     const uint64_t low = BACKPRESSURE_LOW(worker->memory_limit.limit_bytes);
     const uint64_t used = memory_limit_used(worker);
@@ -197,5 +197,5 @@ static bool has_room_for_request(const struct worker *worker)
 void reclaim_memory(struct worker *worker)
 {
     if (memory_limit_is_spent(worker) || !has_room_for_request(worker))
-        make_room(worker);
+        close_idle_clients(worker);
 }

@@ -22,25 +22,25 @@ struct body_buffer {
 };
 
 /* Returns false if out of memory. Some of the bytes may then be missing. */
-bool body_buffer_add(struct body_buffer *held, struct buffer_pool *blocks,
+bool body_buffer_add(struct body_buffer *body, struct buffer_pool *blocks,
                      struct slice bytes);
 /* Copies a borrowed body when its loan is due. Returns false if out of memory; the buffer
  * is then empty. */
-bool body_buffer_copy_lent(struct body_buffer *held, struct buffer_pool *blocks);
-void body_buffer_drop(struct body_buffer *held, struct buffer_pool *blocks);
+bool body_buffer_copy_lent(struct body_buffer *body, struct buffer_pool *blocks);
+void body_buffer_drop(struct body_buffer *body, struct buffer_pool *blocks);
 /* Starts again at the first block. Call body_buffer_take() until `next` is NULL. */
-static inline void body_buffer_rewind(struct body_buffer *held)
+static inline void body_buffer_rewind(struct body_buffer *body)
 {
-    held->next = held->first;
+    body->next = body->first;
 }
-static inline struct slice body_buffer_take(struct body_buffer *held)
+static inline struct slice body_buffer_take(struct body_buffer *body)
 {
-    struct block *block = held->next;
-    if (held->lent != NULL)
-        return slice_of(held->lent, held->size);
+    struct block *block = body->next;
+    if (body->lent != NULL)
+        return slice_of(body->lent, body->size);
     if (block == NULL)
         return (struct slice){NULL, 0};
-    held->next = block->next;
+    body->next = block->next;
     return block_slice(block);
 }
 

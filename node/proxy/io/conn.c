@@ -21,14 +21,17 @@
 /* Full buffers that are read in a row before other connections get their turn. */
 #define CONN_READS 16
 
-static void go_on(struct backpressure_wait *wait);
+static void resume_reading(struct backpressure_wait *wait);
 
 /* ---- the socket ---- */
 
 void conn_init(struct conn *conn, struct io_batch *io, const struct conn_events *events)
 {
-    *conn = (struct conn){
-        .io = io, .events = events, .turn = {.go_on = go_on}, .fd = -1, .is_open = true};
+    *conn = (struct conn){.io = io,
+                          .events = events,
+                          .turn = {.go_on = resume_reading},
+                          .fd = -1,
+                          .is_open = true};
 }
 
 void conn_uncork(struct conn *conn)
@@ -200,7 +203,7 @@ static void deliver(struct conn *conn, struct slice data, int error)
         conn->events->read(conn, data, error);
 }
 
-static void go_on(struct backpressure_wait *wait)
+static void resume_reading(struct backpressure_wait *wait)
 {
     poll_on(container_of(wait, struct conn, turn)); /* a failure changes nothing */
 }
@@ -298,7 +301,7 @@ static void drained(struct conn *conn, int error)
 }
 
 /* Returns the bytes that the kernel accepted, 0 if it is full, or a negative errno. */
-static ssize_t give(struct conn *conn, const uv_buf_t *bufs, unsigned count)
+static ssize_t send_buffers(struct conn *conn, const uv_buf_t *bufs, unsigned count)
 {
     ssize_t sent;
     do {
@@ -430,7 +433,7 @@ enum conn_result conn_send_raw(struct conn *conn, uv_buf_t *bufs, unsigned count
         count = 1;
     }
     if (!was_writing) {
-        ssize_t given = give(conn, bufs, count);
+        ssize_t given = send_buffers(conn, bufs, count);
         if (given < 0)
             return CONN_FAILED;
         sent = (size_t)given;

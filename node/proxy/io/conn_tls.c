@@ -269,7 +269,7 @@ void conn_tls_free(struct conn *conn)
     io->free = tls;
 }
 
-static void tell_secured(struct conn *conn, int error)
+static void report_handshake(struct conn *conn, int error)
 {
     if (conn->tls->is_client)
         conn->events->connected(conn, error);
@@ -300,17 +300,17 @@ static void handshake_failed(struct conn *conn, int error)
 
     tls->is_broken = true;
     tls->io->handshakes_failed++;
-    tell_secured(conn, error);
+    report_handshake(conn, error);
 }
 
 /* Continues the handshake. Returns true if it is complete and the connection is open. */
 static bool handshake(struct conn *conn)
 {
     struct conn_tls *tls = conn->tls;
-    const bool has_spares =
+    const bool was_caching =
         tls_alloc_cache_use(false); /* few of its many sizes would fit */
     int rc = SSL_do_handshake(tls->ssl);
-    tls_alloc_cache_use(has_spares);
+    tls_alloc_cache_use(was_caching);
     int why = rc == 1 ? SSL_ERROR_NONE : SSL_get_error(tls->ssl, rc);
 
     if (why != SSL_ERROR_NONE && why != SSL_ERROR_WANT_READ) {
@@ -337,7 +337,7 @@ static bool handshake(struct conn *conn)
     if (tls->is_client)
         allow_late_handshakes(tls);
     tls->io->used_bytes -= CONN_TLS_HANDSHAKE_BYTES - CONN_TLS_REST_BYTES;
-    tell_secured(conn, 0);
+    report_handshake(conn, 0);
     return conn->is_open;
 }
 

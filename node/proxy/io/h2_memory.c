@@ -17,7 +17,7 @@ static size_t size_of(unsigned number)
 }
 
 /* The smallest size class that holds `size`. */
-static unsigned number_of(size_t size)
+static unsigned size_class_of(size_t size)
 {
     if (size <= 32)
         return 0;
@@ -33,99 +33,99 @@ static size_t taken_by(unsigned number, size_t size)
     return number == LARGE ? size + HEADER : size_of(number);
 }
 
-static void *take(size_t size, void *user_data)
+static void *h2_malloc(size_t size, void *user_data)
 {
     struct h2_memory *memory = user_data;
     if (size > SIZE_MAX - HEADER)
         return NULL;
-    unsigned number = number_of(size + HEADER);
-    char *run = NULL;
+    unsigned number = size_class_of(size + HEADER);
+    char *chunk = NULL;
     if (number != LARGE && memory->free[number] != NULL) {
-        run = memory->free[number];
-        memcpy(&memory->free[number], run + HEADER, sizeof(void *));
+        chunk = memory->free[number];
+        memcpy(&memory->free[number], chunk + HEADER, sizeof(void *));
         memory->kept_bytes -= size_of(number);
     } else {
-        run = malloc(taken_by(number, size));
-        if (run == NULL)
+        chunk = malloc(taken_by(number, size));
+        if (chunk == NULL)
             return NULL;
         memory->allocated++;
     }
     memory->used_bytes += taken_by(number, size);
-    memcpy(run, &number, sizeof number);
+    memcpy(chunk, &number, sizeof number);
     uint64_t asked = size;
-    memcpy(run + 8, &asked, sizeof asked);
-    return run + HEADER;
+    memcpy(chunk + 8, &asked, sizeof asked);
+    return chunk + HEADER;
 }
 
-static void give(void *bytes, void *user_data)
+static void h2_free(void *bytes, void *user_data)
 {
     struct h2_memory *memory = user_data;
     unsigned number;
     uint64_t asked;
     if (bytes == NULL)
         return;
-    char *run = (char *)bytes - HEADER;
-    memcpy(&number, run, sizeof number);
-    memcpy(&asked, run + 8, sizeof asked);
+    char *chunk = (char *)bytes - HEADER;
+    memcpy(&number, chunk, sizeof number);
+    memcpy(&asked, chunk + 8, sizeof asked);
     memory->used_bytes -= taken_by(number, asked);
     if (number == LARGE || memory->kept_bytes + size_of(number) > KEPT_BYTES) {
-        free(run);
+        free(chunk);
         return;
     }
-    memcpy(run + HEADER, &memory->free[number], sizeof(void *));
-    memory->free[number] = run;
+    memcpy(chunk + HEADER, &memory->free[number], sizeof(void *));
+    memory->free[number] = chunk;
     memory->kept_bytes += size_of(number);
 }
 
-static void *take_cleared(size_t count, size_t size, void *user_data)
+static void *h2_calloc(size_t count, size_t size, void *user_data)
 {
     size_t all;
     if (__builtin_mul_overflow(count, size, &all))
         return NULL;
-    void *bytes = take(all, user_data);
+    void *bytes = h2_malloc(all, user_data);
     if (bytes != NULL)
         memset(bytes, 0, all);
     return bytes;
 }
 
-static void *move(void *bytes, size_t size, void *user_data)
+static void *h2_realloc(void *bytes, size_t size, void *user_data)
 {
     unsigned number;
     uint64_t before;
     if (bytes == NULL)
-        return take(size, user_data);
-    char *run = (char *)bytes - HEADER;
-    memcpy(&number, run, sizeof number);
-    memcpy(&before, run + 8, sizeof before);
+        return h2_malloc(size, user_data);
+    char *chunk = (char *)bytes - HEADER;
+    memcpy(&number, chunk, sizeof number);
+    memcpy(&before, chunk + 8, sizeof before);
     if (number != LARGE && size + HEADER <= size_of(number)) {
         uint64_t asked = size;
-        memcpy(run + 8, &asked, sizeof asked);
+        memcpy(chunk + 8, &asked, sizeof asked);
         return bytes;
     }
-    void *moved = take(size, user_data);
+    void *moved = h2_malloc(size, user_data);
     if (moved == NULL)
         return NULL;
     memcpy(moved, bytes, before < size ? before : size);
-    give(bytes, user_data);
+    h2_free(bytes, user_data);
     return moved;
 }
 
 void h2_memory_init(struct h2_memory *memory)
 {
     *memory = (struct h2_memory){.calls = {.mem_user_data = memory,
-                                           .malloc = take,
-                                           .free = give,
-                                           .calloc = take_cleared,
-                                           .realloc = move}};
+                                           .malloc = h2_malloc,
+                                           .free = h2_free,
+                                           .calloc = h2_calloc,
+                                           .realloc = h2_realloc}};
 }
 
 void h2_memory_deinit(struct h2_memory *memory)
 {
     for (unsigned number = 0; number < H2_MEMORY_SIZES; number++) {
-        char *run;
-        while ((run = memory->free[number]) != NULL) {
-            memcpy(&memory->free[number], run + HEADER, sizeof(void *));
-            free(run);
+        char *chunk;
+        while ((chunk = memory->free[number]) != NULL) {
+            memcpy(&memory->free[number], chunk + HEADER, sizeof(void *));
+            free(chunk);
         }
     }
     memory->kept_bytes = 0;

@@ -33,25 +33,25 @@ static void send_all(struct io_batch *io)
 }
 
 /* Returns how many connections fitted into the batch: at least one. */
-static unsigned serve(struct io_batch *io, struct conn **flows, unsigned count)
+static unsigned serve(struct io_batch *io, struct conn **conns, unsigned count)
 {
     struct transfer reads[CONN_BATCH];
 
     for (unsigned i = 0; i < count; i++) {
-        flows[i]->is_ready = false;
-        reads[i] = conn_next_read(flows[i]);
+        conns[i]->is_ready = false;
+        reads[i] = conn_next_read(conns[i]);
     }
     count = transfer_receive(reads, count, io->bytes + CONN_READ_BYTES, BATCH_BYTES);
     /* EOFs and errors first, so that no request is sent on a connection known to be
      * closed. */
     for (unsigned i = 0; i < count; i++)
         if (reads[i].result <= 0)
-            conn_has_read(flows[i], reads[i]);
+            conn_has_read(conns[i], reads[i]);
     io->is_gathering = true;
     io->now_us = 0;
     for (unsigned i = 0; i < count; i++)
         if (reads[i].result > 0)
-            conn_has_read(flows[i], reads[i]);
+            conn_has_read(conns[i], reads[i]);
     io->is_gathering = false;
     send_all(io);
     return count;

@@ -12,7 +12,7 @@
 
 #if defined(__x86_64__) && !defined(GW_SANITIZED)
 /* System V AMD64 ABI, A.2.1. */
-static inline ssize_t call(long number, int fd, void *what, size_t third, int flags)
+static inline ssize_t raw_syscall(long number, int fd, void *what, size_t third, int flags)
 {
     register long fourth __asm__("r10") = flags;
     register long address __asm__("r8") = 0;
@@ -26,7 +26,7 @@ static inline ssize_t call(long number, int fd, void *what, size_t third, int fl
     return number;
 }
 #else
-static inline ssize_t call(long number, int fd, void *what, size_t third, int flags)
+static inline ssize_t raw_syscall(long number, int fd, void *what, size_t third, int flags)
 {
     ssize_t moved = number == SYS_sendmsg  ? sendmsg(fd, what, (int)third)
                     : number == SYS_sendto ? send(fd, what, third, flags)
@@ -40,7 +40,7 @@ static inline ssize_t move(long number, int fd, void *what, size_t third, int fl
     ssize_t result;
 
     do
-        result = fd < 0 ? -EAGAIN : call(number, fd, what, third, flags);
+        result = fd < 0 ? -EAGAIN : raw_syscall(number, fd, what, third, flags);
     while (result == -EINTR);
     return result;
 }

@@ -5,12 +5,12 @@
 #include <errno.h>
 #include <unistd.h>
 
-#define NEWS_AT_ONCE 1024
+#define EVENTS_PER_POLL 1024
 
 bool poller_look(const struct poller *poller)
 {
-    struct epoll_event news[NEWS_AT_ONCE];
-    const int count = epoll_wait(poller->fd, news, NEWS_AT_ONCE, 0);
+    struct epoll_event news[EVENTS_PER_POLL];
+    const int count = epoll_wait(poller->fd, news, EVENTS_PER_POLL, 0);
 
     for (int i = 0; i < count; i++)
         poller->news(news[i].data.ptr, news[i].events);

@@ -3,7 +3,7 @@
 
 #include "node/proxy/worker/worker_internal.h"
 
-bool bulkhead_state_init(struct worker *worker, struct bulkhead_state *gate, char kind,
+bool bulkhead_state_init(struct worker *worker, struct bulkhead_state *state, char kind,
                          struct slice name)
 {
     struct bulkhead_state_node *node =
@@ -11,29 +11,29 @@ bool bulkhead_state_init(struct worker *worker, struct bulkhead_state *gate, cha
 
     if (node == NULL)
         return false;
-    *gate = (struct bulkhead_state){.node = node, .bulkhead = {.node = &node->bulkhead}};
-    list_init(&gate->waiting);
+    *state = (struct bulkhead_state){.node = node, .bulkhead = {.node = &node->bulkhead}};
+    list_init(&state->waiting);
     return true;
 }
 
-void bulkhead_state_settle(struct worker *worker, struct bulkhead_state *gate)
+void bulkhead_state_settle(struct worker *worker, struct bulkhead_state *state)
 {
-    struct bulkhead *bulkhead = &gate->bulkhead;
+    struct bulkhead *bulkhead = &state->bulkhead;
 
     if (bulkhead->queued == 0)
-        list_remove(&gate->in_lined);
-    else if (!list_is_linked(&gate->in_lined))
-        list_append(&worker->queues.bulkheads, &gate->in_lined);
+        list_remove(&state->in_lined);
+    else if (!list_is_linked(&state->in_lined))
+        list_append(&worker->queues.bulkheads, &state->in_lined);
     if (!bulkhead->has_news)
         return;
     bulkhead->has_news = false;
     shared_zone_call(&worker->shared_counters->shared_zone, &worker->waker);
 }
 
-void bulkhead_state_deinit(struct worker *worker, struct bulkhead_state *gate)
+void bulkhead_state_deinit(struct worker *worker, struct bulkhead_state *state)
 {
-    bulkhead_deinit(&gate->bulkhead);
-    bulkhead_state_settle(worker, gate);
-    shared_zone_unref(&worker->shared_counters->shared_zone, gate->node);
-    gate->node = NULL;
+    bulkhead_deinit(&state->bulkhead);
+    bulkhead_state_settle(worker, state);
+    shared_zone_unref(&worker->shared_counters->shared_zone, state->node);
+    state->node = NULL;
 }

@@ -51,10 +51,10 @@ struct bulkhead_state {
 
 /* Bulkheads of the same kind and name share their counters. Returns false if out of memory.
  */
-bool bulkhead_state_init(struct worker *worker, struct bulkhead_state *gate, char kind,
+bool bulkhead_state_init(struct worker *worker, struct bulkhead_state *state, char kind,
                          struct slice name);
-void bulkhead_state_deinit(struct worker *worker, struct bulkhead_state *gate);
+void bulkhead_state_deinit(struct worker *worker, struct bulkhead_state *state);
 /* Must follow every change to `bulkhead`: wakes the other workers if they may go on. */
-void bulkhead_state_settle(struct worker *worker, struct bulkhead_state *gate);
+void bulkhead_state_settle(struct worker *worker, struct bulkhead_state *state);
 
 #endif

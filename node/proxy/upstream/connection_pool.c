@@ -144,10 +144,11 @@ struct service_live *pool_service_ref(struct worker *worker, struct slice name)
     service->partial_hangs =
         shared_zone_ref(&worker->shared_counters->shared_zone, 'l', SLICE("partial hangs"),
                         sizeof *service->partial_hangs);
-    const bool has_gate = service->latencies != NULL && service->partial_hangs != NULL &&
-                          bulkhead_state_init(worker, &service->gate, 's', service->name);
-    if (!has_gate || !table_put(&worker->pool.services, service->name, service)) {
-        if (has_gate)
+    const bool has_bulkhead =
+        service->latencies != NULL && service->partial_hangs != NULL &&
+        bulkhead_state_init(worker, &service->gate, 's', service->name);
+    if (!has_bulkhead || !table_put(&worker->pool.services, service->name, service)) {
+        if (has_bulkhead)
             bulkhead_state_deinit(worker, &service->gate);
         shared_zone_unref(&worker->shared_counters->shared_zone, service->latencies);
         shared_zone_unref(&worker->shared_counters->shared_zone, service->partial_hangs);
@@ -169,11 +170,11 @@ void pool_service_unref(struct worker *worker, struct service_live *service)
 
 /* ---- connections ---- */
 
-static bool may_share(const struct endpoint *endpoint, const struct pool_call *call)
+static bool may_share(const struct endpoint *endpoint, const struct pool_call *request)
 {
-    return !call->is_raw &&
+    return !request->is_raw &&
            (endpoint->protocol == SERVICE_H2 ||
-            (endpoint->protocol == SERVICE_AUTO && !pool_call_needs_http1(call)));
+            (endpoint->protocol == SERVICE_AUTO && !pool_call_needs_http1(request)));
 }
 
 static struct upstream *take_pinned(struct upstream_conn *upstream_conn)
@@ -182,32 +183,32 @@ static struct upstream *take_pinned(struct upstream_conn *upstream_conn)
         upstream_conn_take(upstream_conn);
         return &upstream_conn->upstream;
     }
-    struct upstream_h2_stream *call = upstream_h2_call(upstream_conn->h2);
-    return call == NULL ? NULL : &call->upstream;
+    struct upstream_h2_stream *stream = upstream_h2_call(upstream_conn->h2);
+    return stream == NULL ? NULL : &stream->upstream;
 }
 
-struct upstream *pool_take(struct endpoint *endpoint, const struct pool_call *call_for)
+struct upstream *pool_take(struct endpoint *endpoint, const struct pool_call *request)
 {
-    struct peer *peer = call_for->is_copy ? NULL : call_for->peer;
-    const bool allows_http2 = may_share(endpoint, call_for);
-    struct upstream_conn *pinned = pin_find(endpoint, call_for, allows_http2);
+    struct peer *peer = request->is_copy ? NULL : request->peer;
+    const bool allows_http2 = may_share(endpoint, request);
+    struct upstream_conn *pinned = pin_find(endpoint, request, allows_http2);
     if (pinned != NULL)
         return take_pinned(pinned);
-    struct upstream *call = allows_http2 && !call_for->has_connection_auth
-                                ? upstream_h2_take(endpoint, peer)
-                                : NULL;
-    if (call != NULL)
-        return call;
+    struct upstream *stream = allows_http2 && !request->has_connection_auth
+                                  ? upstream_h2_take(endpoint, peer)
+                                  : NULL;
+    if (stream != NULL)
+        return stream;
     struct upstream_conn *upstream_conn =
         endpoint->protocol == SERVICE_H2 ? NULL : upstream_conn_take_idle(endpoint, peer);
-    if (upstream_conn != NULL && call_for->has_connection_auth)
-        pin_set(upstream_conn, call_for);
+    if (upstream_conn != NULL && request->has_connection_auth)
+        pin_set(upstream_conn, request);
     return upstream_conn == NULL ? NULL : &upstream_conn->upstream;
 }
 
 /* At pool.connections, closes idle connections that the request cannot use. Returns false
  * if the limit is still reached. */
-static bool make_room(struct endpoint *endpoint)
+static bool free_connection_slot(struct endpoint *endpoint)
 {
     while ((endpoint->introduces != 0 ? endpoint->idle_count : endpoint->pinned_count) >
                0 &&
@@ -222,25 +223,24 @@ static bool make_room(struct endpoint *endpoint)
 }
 
 struct upstream *pool_connect(struct endpoint *endpoint, const struct address *address,
-                              const struct pool_call *call_for)
+                              const struct pool_call *request)
 {
-    struct peer *peer = call_for->is_copy ? NULL : call_for->peer;
+    struct peer *peer = request->is_copy ? NULL : request->peer;
     /* Another request may have started a connection during this one's DNS lookup. */
-    if (may_share(endpoint, call_for) && !call_for->has_connection_auth &&
+    if (may_share(endpoint, request) && !request->has_connection_auth &&
         upstream_h2_has_room(endpoint, peer))
         return upstream_h2_take(endpoint, peer);
-    if (!make_room(endpoint) && call_for->has_connection_auth)
+    if (!free_connection_slot(endpoint) && request->has_connection_auth)
         return NULL;
-    struct upstream_conn *upstream_conn =
-        upstream_conn_connect(endpoint, address, call_for);
+    struct upstream_conn *upstream_conn = upstream_conn_connect(endpoint, address, request);
     if (upstream_conn == NULL || upstream_conn->h2 == NULL)
         return upstream_conn == NULL ? NULL : &upstream_conn->upstream;
-    struct upstream_h2_stream *call = upstream_h2_call(upstream_conn->h2);
-    if (call == NULL)
+    struct upstream_h2_stream *stream = upstream_h2_call(upstream_conn->h2);
+    if (stream == NULL)
         upstream_conn_close(upstream_conn);
     else if (upstream_conn->pin.is_set && upstream_conn->peer != NULL)
         pin_keep(upstream_conn);
-    return call == NULL ? NULL : &call->upstream;
+    return stream == NULL ? NULL : &stream->upstream;
 }
 
 /* ---- sweeping ---- */

@@ -106,15 +106,15 @@ struct pool_call {
 };
 /* Whether the request needs HTTP/1.1 where the endpoint has the choice. Servers refuse NTLM
  * and Negotiate over HTTP/2. */
-static inline bool pool_call_needs_http1(const struct pool_call *call)
+static inline bool pool_call_needs_http1(const struct pool_call *request)
 {
-    return call->is_upgrade || (call->has_connection_auth && !call->is_grpc);
+    return request->is_upgrade || (request->has_connection_auth && !request->is_grpc);
 }
 /* Returns an upstream on an existing connection, which may still be connecting, or NULL. */
-struct upstream *pool_take(struct endpoint *endpoint, const struct pool_call *call);
+struct upstream *pool_take(struct endpoint *endpoint, const struct pool_call *request);
 /* Opens a new connection. Returns NULL if that fails at once. */
 struct upstream *pool_connect(struct endpoint *endpoint, const struct address *address,
-                              const struct pool_call *call);
+                              const struct pool_call *request);
 
 /* How long the endpoint's connections may be idle: `pool.idle`, but at most `most_ms`. For
  * all three values, 0 means no limit. */

@@ -27,17 +27,18 @@ static void count_connections(struct endpoint *endpoint, bool is_common)
 void endpoint_limit_limit(struct endpoint *endpoint, uint32_t calls, uint32_t connections)
 {
     struct worker *worker = endpoint->worker;
-    const bool common_calls = calls > 0;
-    const bool common_connections = connections > 0;
+    const bool limits_requests = calls > 0;
+    const bool limits_connections = connections > 0;
 
     endpoint->connection_limit = connections;
-    if (endpoint->node == NULL && (common_calls || common_connections))
+    if (endpoint->node == NULL && (limits_requests || limits_connections))
         endpoint->node = shared_zone_ref(&worker->shared_counters->shared_zone, 'e',
                                          endpoint->key, sizeof *endpoint->node);
     if (endpoint->node == NULL) /* without memory each worker counts alone */
         return;
-    endpoint_live_count_in(&endpoint->live, common_calls ? &endpoint->node->calls : NULL);
-    count_connections(endpoint, common_connections);
+    endpoint_live_count_in(&endpoint->live,
+                           limits_requests ? &endpoint->node->calls : NULL);
+    count_connections(endpoint, limits_connections);
 }
 
 void endpoint_limit_deinit(struct endpoint *endpoint)

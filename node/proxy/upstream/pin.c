@@ -8,13 +8,13 @@
 #include "node/proxy/upstream/upstream_h2.h"
 #include "node/proxy/upstream/worker_config.h"
 
-void pin_set(struct upstream_conn *upstream_conn, const struct pool_call *call)
+void pin_set(struct upstream_conn *upstream_conn, const struct pool_call *request)
 {
     if (upstream_conn->pin.is_set)
         return;
     upstream_conn->pin.is_set = true;
-    upstream_conn->pin.client = call->client;
-    upstream_conn->peer = call->is_copy ? NULL : call->peer;
+    upstream_conn->pin.client = request->client;
+    upstream_conn->peer = request->is_copy ? NULL : request->peer;
     list_remove(&upstream_conn->in_peer);
     if (upstream_conn->peer != NULL)
         list_prepend(&upstream_conn->peer->kept, &upstream_conn->in_peer);
@@ -54,23 +54,23 @@ static bool is_preferred(const struct upstream_conn *upstream_conn,
 }
 
 struct upstream_conn *pin_find(const struct endpoint *endpoint,
-                               const struct pool_call *call, bool allows_http2)
+                               const struct pool_call *request, bool allows_http2)
 {
     struct upstream_conn *found = NULL;
 
-    if (call->peer == NULL || call->is_copy)
+    if (request->peer == NULL || request->is_copy)
         return NULL;
-    list_each (&call->peer->kept, link) {
+    list_each (&request->peer->kept, link) {
         struct upstream_conn *upstream_conn =
             container_of(link, struct upstream_conn, in_peer);
-        if (!upstream_conn->pin.is_set || upstream_conn->pin.client != call->client ||
+        if (!upstream_conn->pin.is_set || upstream_conn->pin.client != request->client ||
             upstream_conn->upstream.endpoint != endpoint)
             continue;
         if (upstream_conn->h2 == NULL
                 ? !list_is_linked(&upstream_conn->idle)
                 : !allows_http2 || !upstream_h2_is_available(upstream_conn->h2))
             continue;
-        if (is_preferred(upstream_conn, call->has_connection_auth))
+        if (is_preferred(upstream_conn, request->has_connection_auth))
             return upstream_conn;
         if (found == NULL)
             found = upstream_conn;
@@ -88,17 +88,18 @@ static uint32_t index_of(const struct worker_config_service *service,
 }
 
 uint32_t pin_find_endpoint(const struct worker_config_service *service,
-                           const struct pool_call *call)
+                           const struct pool_call *request)
 {
     uint32_t found = BALANCE_NONE;
 
-    list_each (&call->peer->kept, link) {
+    list_each (&request->peer->kept, link) {
         const struct upstream_conn *upstream_conn =
             container_of(link, struct upstream_conn, in_peer);
-        if (!upstream_conn->pin.is_set || upstream_conn->pin.client != call->client)
+        if (!upstream_conn->pin.is_set || upstream_conn->pin.client != request->client)
             continue;
         uint32_t index = index_of(service, upstream_conn->upstream.endpoint);
-        if (index != BALANCE_NONE && is_preferred(upstream_conn, call->has_connection_auth))
+        if (index != BALANCE_NONE &&
+            is_preferred(upstream_conn, request->has_connection_auth))
             return index;
         if (found == BALANCE_NONE)
             found = index;

@@ -74,12 +74,12 @@ static void succeed(struct endpoint *endpoint)
     reconnect_note_success(endpoint);
 }
 
-static void on_connected(struct upstream *upstream, bool is_there)
+static void on_connected(struct upstream *upstream, bool is_connected)
 {
     struct endpoint *endpoint = upstream->user;
 
     endpoint->reconnect.upstream = upstream;
-    if (is_there)
+    if (is_connected)
         succeed(endpoint);
     else
         fail(endpoint);
@@ -96,7 +96,7 @@ static const struct upstream_events events = {.connected = on_connected, .ended 
 
 static void connect_once(struct endpoint *endpoint)
 {
-    static const struct pool_call call = {.is_copy = true};
+    static const struct pool_call request = {.is_copy = true};
     struct reconnect *reconnect = &endpoint->reconnect;
     struct worker *worker = endpoint->worker;
     struct address address = endpoint->address;
@@ -110,7 +110,7 @@ static void connect_once(struct endpoint *endpoint)
     if (resolved == RESOLVER_WAITS || !endpoint_limit_is_free(endpoint))
         return;
     struct upstream *upstream =
-        resolved == RESOLVER_READY ? pool_connect(endpoint, &address, &call) : NULL;
+        resolved == RESOLVER_READY ? pool_connect(endpoint, &address, &request) : NULL;
     if (upstream == NULL) {
         if (worker->io.denied_total == denied_total) /* else the node's own limit */
             fail(endpoint);

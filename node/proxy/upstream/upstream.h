@@ -33,7 +33,7 @@ enum upstream_part {
 /* Callbacks to the upstream's user. */
 struct upstream_events {
     /* The result of connecting. `upstream` may be a new object, if ALPN chose HTTP/2. */
-    void (*connected)(struct upstream *upstream, bool is_there);
+    void (*connected)(struct upstream *upstream, bool is_connected);
     /* A response head, borrowed until this returns. `rest` follows a final head. */
     void (*answered)(struct upstream *upstream, const struct http_message *message,
                      struct slice rest);

@@ -11,7 +11,7 @@
 
 #include <stdlib.h>
 
-#define ANSWER_HEAD_BYTES ((size_t)64 << 10)
+#define RESPONSE_HEAD_BYTES ((size_t)64 << 10)
 
 static struct upstream_conn *upstream_conn_of(struct conn *conn)
 {
@@ -45,7 +45,7 @@ static void take_heads(struct upstream_conn *upstream_conn, struct slice data)
     struct upstream *upstream = &upstream_conn->upstream;
     struct buffer_pool *blocks = &upstream->worker->blocks;
     const struct head_reader_rules rules = {
-        .limits = {.head_bytes = ANSWER_HEAD_BYTES, .target_bytes = 0},
+        .limits = {.head_bytes = RESPONSE_HEAD_BYTES, .target_bytes = 0},
         .header_count = HTTP_HEADERS_MAX,
         .is_response = true,
         .method = (enum http_method)upstream->method,
@@ -178,7 +178,7 @@ static void on_drained(struct conn *conn, int error)
 }
 
 /* Whether the endpoint's settings are unchanged since this connection was opened. */
-static bool is_as_ever(const struct upstream_conn *upstream_conn)
+static bool has_current_settings(const struct upstream_conn *upstream_conn)
 {
     const struct endpoint *endpoint = upstream_conn->upstream.endpoint;
 
@@ -193,19 +193,20 @@ static void change_protocol(struct upstream_conn *upstream_conn)
 {
     struct upstream *from = &upstream_conn->upstream;
     struct upstream_h2 *h2 = upstream_h2_open(upstream_conn);
-    struct upstream_h2_stream *call = h2 == NULL ? NULL : upstream_h2_call(h2);
+    struct upstream_h2_stream *stream = h2 == NULL ? NULL : upstream_h2_call(h2);
     upstream_conn->h2 = h2;
     endpoint_limit_chose_h2(from->endpoint);
-    if (call == NULL) {
+    if (stream == NULL) {
         from->has_local_error = true;
         from->events->connected(from, false);
         return;
     }
-    upstream_use(&call->upstream, from->events, from->user, (enum http_method)from->method);
-    call->upstream.gives_trailers = from->gives_trailers;
+    upstream_use(&stream->upstream, from->events, from->user,
+                 (enum http_method)from->method);
+    stream->upstream.gives_trailers = from->gives_trailers;
     from->user = NULL;
-    call->upstream.is_connected = false;
-    if (!is_as_ever(upstream_conn) ||
+    stream->upstream.is_connected = false;
+    if (!has_current_settings(upstream_conn) ||
         upstream_conn->upstream.endpoint->protocol == SERVICE_HTTP_1_1)
         upstream_h2_leave(h2);
     upstream_h2_connected(h2, true);
@@ -310,7 +311,7 @@ static void give(struct upstream *upstream, bool is_clean)
         keep_session(upstream_conn);
     head_reader_reset(&upstream_conn->head_reader, &worker->blocks);
     if (!is_clean || !upstream_conn->keep_alive || upstream_conn->is_irregular ||
-        upstream_conn->chunked.is_irregular || !is_as_ever(upstream_conn) ||
+        upstream_conn->chunked.is_irregular || !has_current_settings(upstream_conn) ||
         upstream_conn_is_single_use(upstream_conn) || worker->is_stopping ||
         conn_is_writing(&upstream_conn->conn) ||
         (endpoint->request_limit > 0 && !upstream_conn->pin.is_set &&
@@ -383,16 +384,16 @@ static struct upstream_conn *upstream_conn_new(struct worker *worker)
     return upstream_conn;
 }
 
-static bool secure(struct upstream_conn *upstream_conn, const struct pool_call *call)
+static bool secure(struct upstream_conn *upstream_conn, const struct pool_call *request)
 {
     static const unsigned char offer[] = "\x08http/1.1";
     struct endpoint *endpoint = upstream_conn->upstream.endpoint;
     SSL *session = tls_upstream_session(endpoint->tls, endpoint->server_name);
 
     upstream_conn->tls_key = endpoint->tls_key;
-    if (session != NULL && call->is_raw) /* the client's protocol is not known */
+    if (session != NULL && request->is_raw) /* the client's protocol is not known */
         SSL_set_alpn_protos(session, NULL, 0);
-    else if (session != NULL && pool_call_needs_http1(call) &&
+    else if (session != NULL && pool_call_needs_http1(request) &&
              endpoint->protocol == SERVICE_AUTO)
         SSL_set_alpn_protos(session, offer, sizeof offer - 1);
     if (session != NULL && endpoint->session != NULL)
@@ -403,7 +404,7 @@ static bool secure(struct upstream_conn *upstream_conn, const struct pool_call *
 
 struct upstream_conn *upstream_conn_connect(struct endpoint *endpoint,
                                             const struct address *address,
-                                            const struct pool_call *call)
+                                            const struct pool_call *request)
 {
     struct upstream_conn *upstream_conn = upstream_conn_new(endpoint->worker);
     if (upstream_conn == NULL)
@@ -412,25 +413,25 @@ struct upstream_conn *upstream_conn_connect(struct endpoint *endpoint,
     endpoint->open_count++;
     upstream_conn->generation = endpoint->generation;
     upstream_conn->introduces = endpoint->introduces;
-    if (upstream_conn->introduces != 0 && !call->is_copy)
-        upstream_conn->peer = call->peer;
-    if (call->has_connection_auth)
-        pin_set(upstream_conn, call);
+    if (upstream_conn->introduces != 0 && !request->is_copy)
+        upstream_conn->peer = request->peer;
+    if (request->has_connection_auth)
+        pin_set(upstream_conn, request);
     if (!endpoint_limit_take(upstream_conn)) {
         upstream_conn_close(upstream_conn);
         return NULL;
     }
-    if (endpoint->protocol == SERVICE_H2 && !call->is_raw) {
+    if (endpoint->protocol == SERVICE_H2 && !request->is_raw) {
         upstream_conn->h2 = upstream_h2_open(upstream_conn);
         if (upstream_conn->h2 == NULL) {
             upstream_conn_close(upstream_conn);
             return NULL;
         }
     }
-    if ((endpoint->tls != NULL && !secure(upstream_conn, call)) ||
+    if ((endpoint->tls != NULL && !secure(upstream_conn, request)) ||
         (upstream_conn->introduces != 0 &&
          !proxy_protocol_give(&upstream_conn->conn, upstream_conn->introduces,
-                              call->peer)) ||
+                              request->peer)) ||
         !resolver_connect(endpoint->resolver, &upstream_conn->conn, address,
                           &upstream_conn->race)) {
         upstream_conn_close(upstream_conn);

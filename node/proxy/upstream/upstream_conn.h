@@ -51,7 +51,7 @@ struct upstream_conn *upstream_conn_of_http1(struct upstream *upstream);
 /* Starts a new connection. Returns NULL if that fails at once. */
 struct upstream_conn *upstream_conn_connect(struct endpoint *endpoint,
                                             const struct address *address,
-                                            const struct pool_call *call);
+                                            const struct pool_call *request);
 void upstream_conn_close(struct upstream_conn *upstream_conn);
 /* Closes the connections that have been idle since `since_ms` or longer. */
 void upstream_conn_close_idle(struct endpoint *endpoint, uint64_t since_ms);

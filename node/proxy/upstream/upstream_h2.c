@@ -23,7 +23,7 @@ static struct worker *worker_of(const struct upstream_h2 *h2)
     return h2->upstream_conn->upstream.worker;
 }
 
-static struct upstream_h2_stream *call_of(struct upstream_h2 *h2, int32_t id)
+static struct upstream_h2_stream *stream_of(struct upstream_h2 *h2, int32_t id)
 {
     return id == 0 ? NULL : nghttp2_session_get_stream_user_data(h2->session, id);
 }
@@ -39,10 +39,10 @@ static int on_header(nghttp2_session *session, const nghttp2_frame *frame,
                      const uint8_t *name, size_t name_size, const uint8_t *value,
                      size_t value_size, uint8_t flags, void *user)
 {
-    struct upstream_h2_stream *call = call_of(user, frame->hd.stream_id);
+    struct upstream_h2_stream *stream = stream_of(user, frame->hd.stream_id);
     (void)session, (void)flags;
-    if (frame->hd.type == NGHTTP2_HEADERS && call != NULL)
-        upstream_h2_stream_field(call, slice_of_bytes(name, name_size),
+    if (frame->hd.type == NGHTTP2_HEADERS && stream != NULL)
+        upstream_h2_stream_field(stream, slice_of_bytes(name, name_size),
                                  slice_of_bytes(value, value_size));
     return 0;
 }
@@ -50,7 +50,7 @@ static int on_header(nghttp2_session *session, const nghttp2_frame *frame,
 static int on_frame(nghttp2_session *session, const nghttp2_frame *frame, void *user)
 {
     struct upstream_h2 *h2 = user;
-    struct upstream_h2_stream *call = call_of(h2, frame->hd.stream_id);
+    struct upstream_h2_stream *stream = stream_of(h2, frame->hd.stream_id);
 
     (void)session;
     switch (frame->hd.type) {
@@ -64,13 +64,14 @@ static int on_frame(nghttp2_session *session, const nghttp2_frame *frame, void *
         upstream_h2_leave(h2);
         break;
     case NGHTTP2_HEADERS:
-        if (call != NULL)
-            upstream_h2_stream_fields_end(call);
+        if (stream != NULL)
+            upstream_h2_stream_fields_end(stream);
         /* fall through */
     case NGHTTP2_DATA:
-        call = call_of(h2, frame->hd.stream_id); /* an interim response may have ended it */
-        if (call != NULL && (frame->hd.flags & NGHTTP2_FLAG_END_STREAM) != 0)
-            upstream_h2_stream_end(call);
+        stream =
+            stream_of(h2, frame->hd.stream_id); /* an interim response may have ended it */
+        if (stream != NULL && (frame->hd.flags & NGHTTP2_FLAG_END_STREAM) != 0)
+            upstream_h2_stream_end(stream);
         break;
     default:
         break;
@@ -81,11 +82,11 @@ static int on_frame(nghttp2_session *session, const nghttp2_frame *frame, void *
 static int on_data(nghttp2_session *session, uint8_t flags, int32_t id, const uint8_t *data,
                    size_t size, void *user)
 {
-    struct upstream_h2_stream *call = call_of(user, id);
+    struct upstream_h2_stream *stream = stream_of(user, id);
     (void)flags;
     nghttp2_session_consume_connection(session, size);
-    if (call != NULL && !upstream_h2_stream_data(call, slice_of_bytes(data, size))) {
-        call->upstream.has_local_error = true;
+    if (stream != NULL && !upstream_h2_stream_data(stream, slice_of_bytes(data, size))) {
+        stream->upstream.has_local_error = true;
         nghttp2_submit_rst_stream(session, NGHTTP2_FLAG_NONE, id, NGHTTP2_INTERNAL_ERROR);
     }
     return 0;
@@ -93,32 +94,32 @@ static int on_data(nghttp2_session *session, uint8_t flags, int32_t id, const ui
 
 static int on_close(nghttp2_session *session, int32_t id, uint32_t error_code, void *user)
 {
-    struct upstream_h2_stream *call = call_of(user, id);
+    struct upstream_h2_stream *stream = stream_of(user, id);
     (void)session;
-    if (call != NULL)
-        upstream_h2_stream_closed(call, error_code);
+    if (stream != NULL)
+        upstream_h2_stream_closed(stream, error_code);
     return 0;
 }
 
 static int on_sent(nghttp2_session *session, const nghttp2_frame *frame, void *user)
 {
     struct upstream_h2 *h2 = user;
-    struct upstream_h2_stream *call = call_of(h2, frame->hd.stream_id);
+    struct upstream_h2_stream *stream = stream_of(h2, frame->hd.stream_id);
     (void)session;
     if (frame->hd.type == NGHTTP2_SETTINGS && (frame->hd.flags & NGHTTP2_FLAG_ACK) == 0)
         h2->settings_sent_ms = core_now_ms(worker_of(h2));
-    if (call != NULL && frame->hd.type == NGHTTP2_HEADERS)
-        call->upstream.has_sent = true;
+    if (stream != NULL && frame->hd.type == NGHTTP2_HEADERS)
+        stream->upstream.has_sent = true;
     return 0;
 }
 
 static int on_not_sent(nghttp2_session *session, const nghttp2_frame *frame, int error,
                        void *user)
 {
-    struct upstream_h2_stream *call = call_of(user, frame->hd.stream_id);
+    struct upstream_h2_stream *stream = stream_of(user, frame->hd.stream_id);
     (void)session, (void)error;
-    if (call != NULL && frame->hd.type == NGHTTP2_HEADERS && !call->is_closed)
-        upstream_h2_stream_closed(call, NGHTTP2_REFUSED_STREAM);
+    if (stream != NULL && frame->hd.type == NGHTTP2_HEADERS && !stream->is_closed)
+        upstream_h2_stream_closed(stream, NGHTTP2_REFUSED_STREAM);
     return 0;
 }
 
@@ -222,7 +223,7 @@ void upstream_h2_unlink(struct upstream_h2 *h2)
 }
 
 /* The connection has failed: notifies all streams. */
-static void lose(struct upstream_h2 *h2)
+static void fail_connection(struct upstream_h2 *h2)
 {
     if (!list_is_linked(&h2->in_worker))
         return;
@@ -230,12 +231,12 @@ static void lose(struct upstream_h2 *h2)
     h2->is_leaving = true;
     upstream_h2_unlink(h2);
     while (!list_is_empty(&h2->calls)) {
-        struct upstream_h2_stream *call =
+        struct upstream_h2_stream *stream =
             container_of(h2->calls.next, struct upstream_h2_stream, link);
-        call->upstream.tls_failed = is_refused;
-        call->upstream.tls_failure = h2->upstream_conn->upstream.tls_failure;
-        call->upstream.has_local_error |= h2->upstream_conn->upstream.has_local_error;
-        upstream_h2_stream_lost(call);
+        stream->upstream.tls_failed = is_refused;
+        stream->upstream.tls_failure = h2->upstream_conn->upstream.tls_failure;
+        stream->upstream.has_local_error |= h2->upstream_conn->upstream.has_local_error;
+        upstream_h2_stream_lost(stream);
     }
     upstream_conn_close(h2->upstream_conn);
 }
@@ -251,7 +252,7 @@ static bool is_over(const struct upstream_h2 *h2)
 static void write_out(struct upstream_h2 *h2);
 
 /* Closes an unused connection. Sends GOAWAY if the kernel accepts it at once. */
-static void part(struct upstream_h2 *h2)
+static void close_gracefully(struct upstream_h2 *h2)
 {
     if (h2->upstream_conn->upstream.is_connected) {
         nghttp2_session_terminate_session(h2->session, NGHTTP2_NO_ERROR);
@@ -280,7 +281,7 @@ void upstream_h2_leave(struct upstream_h2 *h2)
 
 /* ---- streams ---- */
 
-static bool has_room(const struct upstream_h2 *h2)
+static bool has_capacity(const struct upstream_h2 *h2)
 {
     const struct endpoint *endpoint = h2->upstream_conn->upstream.endpoint;
     uint32_t most = nghttp2_session_get_remote_settings(
@@ -294,7 +295,7 @@ static bool has_room(const struct upstream_h2 *h2)
 
 bool upstream_h2_is_available(const struct upstream_h2 *h2)
 {
-    return list_is_linked(&h2->in_endpoint) && has_room(h2);
+    return list_is_linked(&h2->in_endpoint) && has_capacity(h2);
 }
 
 struct upstream_h2 *upstream_h2_find_idle(const struct endpoint *endpoint)
@@ -308,8 +309,8 @@ struct upstream_h2 *upstream_h2_find_idle(const struct endpoint *endpoint)
 }
 
 /* Searches the connections that are reserved for the peer. */
-static struct upstream_h2 *with_room_for(const struct endpoint *endpoint,
-                                         const struct peer *peer, bool is_pinned)
+static struct upstream_h2 *find_available_for(const struct endpoint *endpoint,
+                                              const struct peer *peer, bool is_pinned)
 {
     list_each (&peer->kept, link) {
         struct upstream_conn *upstream_conn =
@@ -322,16 +323,16 @@ static struct upstream_h2 *with_room_for(const struct endpoint *endpoint,
     return NULL;
 }
 
-static struct upstream_h2 *with_room(const struct endpoint *endpoint,
-                                     const struct peer *peer)
+static struct upstream_h2 *find_available(const struct endpoint *endpoint,
+                                          const struct peer *peer)
 {
     if (endpoint->introduces != 0)
-        return peer == NULL ? NULL : with_room_for(endpoint, peer, false);
+        return peer == NULL ? NULL : find_available_for(endpoint, peer, false);
     list_each (&endpoint->h2, link) {
         struct upstream_h2 *h2 = container_of(link, struct upstream_h2, in_endpoint);
         if (h2->upstream_conn->pin.is_set)
             break;
-        if (has_room(h2))
+        if (has_capacity(h2))
             return h2;
     }
     return NULL;
@@ -339,49 +340,49 @@ static struct upstream_h2 *with_room(const struct endpoint *endpoint,
 
 bool upstream_h2_has_room(const struct endpoint *endpoint, const struct peer *peer)
 {
-    return with_room(endpoint, peer) != NULL;
+    return find_available(endpoint, peer) != NULL;
 }
 
 bool upstream_h2_has_pinned(const struct endpoint *endpoint, const struct peer *peer)
 {
-    return peer != NULL && with_room_for(endpoint, peer, true) != NULL;
+    return peer != NULL && find_available_for(endpoint, peer, true) != NULL;
 }
 
 struct upstream_h2_stream *upstream_h2_call(struct upstream_h2 *h2)
 {
     struct endpoint *endpoint = h2->upstream_conn->upstream.endpoint;
-    struct upstream_h2_stream *call = upstream_h2_stream_new(h2);
+    struct upstream_h2_stream *stream = upstream_h2_stream_new(h2);
     bool is_for_one = upstream_conn_is_single_use(h2->upstream_conn);
-    if (call != NULL && (++h2->begun >= endpoint->request_limit || is_for_one) &&
+    if (stream != NULL && (++h2->begun >= endpoint->request_limit || is_for_one) &&
         (endpoint->request_limit > 0 || is_for_one)) {
         h2->is_leaving = true; /* this is its last */
         list_remove(&h2->in_endpoint);
     }
-    return call;
+    return stream;
 }
 
 struct upstream *upstream_h2_take(struct endpoint *endpoint, const struct peer *peer)
 {
-    struct upstream_h2 *h2 = with_room(endpoint, peer);
-    struct upstream_h2_stream *call = h2 == NULL ? NULL : upstream_h2_call(h2);
-    return call == NULL ? NULL : &call->upstream;
+    struct upstream_h2 *h2 = find_available(endpoint, peer);
+    struct upstream_h2_stream *stream = h2 == NULL ? NULL : upstream_h2_call(h2);
+    return stream == NULL ? NULL : &stream->upstream;
 }
 
 /* ---- the connection ---- */
 
-void upstream_h2_connected(struct upstream_h2 *h2, bool is_there)
+void upstream_h2_connected(struct upstream_h2 *h2, bool is_connected)
 {
     struct list_link *link, *next;
-    if (!is_there) {
+    if (!is_connected) {
         upstream_h2_unlink(h2);
         h2->is_leaving = true;
         while (!list_is_empty(&h2->calls)) {
-            struct upstream_h2_stream *call =
+            struct upstream_h2_stream *stream =
                 container_of(h2->calls.next, struct upstream_h2_stream, link);
-            call->upstream.tls_failed = h2->upstream_conn->upstream.tls_failed;
-            call->upstream.tls_failure = h2->upstream_conn->upstream.tls_failure;
-            call->upstream.has_local_error = h2->upstream_conn->upstream.has_local_error;
-            upstream_h2_stream_connected(call, false);
+            stream->upstream.tls_failed = h2->upstream_conn->upstream.tls_failed;
+            stream->upstream.tls_failure = h2->upstream_conn->upstream.tls_failure;
+            stream->upstream.has_local_error = h2->upstream_conn->upstream.has_local_error;
+            upstream_h2_stream_connected(stream, false);
         }
         upstream_conn_close(h2->upstream_conn);
         return;
@@ -390,10 +391,10 @@ void upstream_h2_connected(struct upstream_h2 *h2, bool is_there)
     upstream_h2_wants_flush(h2);
     for (link = h2->calls.next; link != &h2->calls; link = next) {
         next = link->next;
-        struct upstream_h2_stream *call =
+        struct upstream_h2_stream *stream =
             container_of(link, struct upstream_h2_stream, link);
-        if (!call->upstream.is_connected)
-            upstream_h2_stream_connected(call, true);
+        if (!stream->upstream.is_connected)
+            upstream_h2_stream_connected(stream, true);
     }
 }
 
@@ -409,7 +410,7 @@ void upstream_h2_received(struct upstream_h2 *h2, struct slice data, int error)
     }
     upstream_h2_stream_tell_all(worker);
     if (error != 0 || is_over(h2))
-        lose(h2);
+        fail_connection(h2);
     upstream_h2_stream_tell_all(worker);
 }
 
@@ -463,12 +464,12 @@ bool upstream_h2_flush_all(struct worker *worker)
             list_remove(&h2->in_flush);
             if (h2->call_count == 0 &&
                 (h2->is_leaving || !h2->upstream_conn->upstream.is_connected))
-                part(h2);
+                close_gracefully(h2);
             else if (h2->upstream_conn->upstream.is_connected)
                 write_out(h2);
             if (list_is_linked(&h2->in_worker) && is_over(h2)) {
                 upstream_h2_stream_tell_all(worker);
-                lose(h2);
+                fail_connection(h2);
             }
         }
     }
@@ -498,7 +499,8 @@ void upstream_h2_sweep(struct worker *worker, uint32_t most_ms)
 void upstream_h2_stop(struct worker *worker)
 {
     while (!list_is_empty(&worker->h2_client.conns))
-        lose(container_of(worker->h2_client.conns.next, struct upstream_h2, in_worker));
+        fail_connection(
+            container_of(worker->h2_client.conns.next, struct upstream_h2, in_worker));
 }
 
 void upstream_h2_free_all(struct worker *worker)

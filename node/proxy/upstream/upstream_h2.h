@@ -51,7 +51,7 @@ struct upstream_h2 *upstream_h2_find_idle(const struct endpoint *endpoint);
 struct upstream_h2_stream *upstream_h2_call(struct upstream_h2 *h2);
 
 /* Events of the underlying connection. */
-void upstream_h2_connected(struct upstream_h2 *h2, bool is_there);
+void upstream_h2_connected(struct upstream_h2 *h2, bool is_connected);
 void upstream_h2_received(struct upstream_h2 *h2, struct slice data, int error);
 void upstream_h2_drained(struct upstream_h2 *h2, int error);
 void upstream_h2_closed(struct upstream_h2 *h2);

@@ -9,10 +9,10 @@
 #include <stdlib.h>
 
 /* Watermarks of the buffered request body, at which its client is paused and resumed. */
-#define OUT_FULL_BYTES    ((size_t)64 << 10)
-#define OUT_LOW_BYTES     ((size_t)16 << 10)
-#define ANSWER_HEAD_BYTES ((size_t)64 << 10)
-#define SILENT_MS         1000u
+#define OUT_FULL_BYTES      ((size_t)64 << 10)
+#define OUT_LOW_BYTES       ((size_t)16 << 10)
+#define RESPONSE_HEAD_BYTES ((size_t)64 << 10)
+#define SILENT_MS           1000u
 /* A window grows to what the endpoint can send in one round trip at about 1 Gbit/s. For a
  * nearby endpoint, growth would only move a slow client's backlog into our memory. */
 #define WINDOW_BYTES_PER_MS ((uint64_t)128 << 10)
@@ -25,99 +25,101 @@ static struct upstream_h2_stream *of(struct upstream *upstream)
     return container_of(upstream, struct upstream_h2_stream, upstream);
 }
 
-static struct buffer_pool *blocks_of(struct upstream_h2_stream *call)
+static struct buffer_pool *blocks_of(struct upstream_h2_stream *stream)
 {
-    return &call->upstream.worker->blocks;
+    return &stream->upstream.worker->blocks;
 }
 
-static void has_news(struct upstream_h2_stream *call)
+static void schedule_event(struct upstream_h2_stream *stream)
 {
-    if (!list_is_linked(&call->in_news))
-        list_append(&call->upstream.worker->h2_client.news, &call->in_news);
+    if (!list_is_linked(&stream->in_news))
+        list_append(&stream->upstream.worker->h2_client.news, &stream->in_news);
 }
 
 /* ---- memory ---- */
 
-static void grow_window(struct upstream_h2_stream *call)
+static void grow_window(struct upstream_h2_stream *stream)
 {
-    const uint32_t round_trip_ms = call->h2->round_trip_ms;
+    const uint32_t round_trip_ms = stream->h2->round_trip_ms;
     const uint64_t useful = round_trip_ms * WINDOW_BYTES_PER_MS;
-    const uint64_t allowed = call->upstream.endpoint->h2_stream_window;
+    const uint64_t allowed = stream->upstream.endpoint->h2_stream_window;
 
-    if (round_trip_ms < DISTANT_MS || call->is_ended)
+    if (round_trip_ms < DISTANT_MS || stream->is_ended)
         return;
     const uint32_t size = h2_window_consume(
-        &call->growth, call->upstream.worker, call->unconsumed,
+        &stream->growth, stream->upstream.worker, stream->unconsumed,
         (struct h2_window_bounds){.initial_bytes = UPSTREAM_H2_STREAM_WINDOW,
                                   .max_bytes = useful < allowed ? useful : allowed});
     if (size > 0)
-        nghttp2_session_set_local_window_size(call->h2->session, NGHTTP2_FLAG_NONE,
-                                              call->id, (int32_t)size);
+        nghttp2_session_set_local_window_size(stream->h2->session, NGHTTP2_FLAG_NONE,
+                                              stream->id, (int32_t)size);
 }
 
 /* Reopens the window for consumed bytes, unless the stream is paused or memory is short. */
 static void open_window(struct backpressure_wait *wait)
 {
-    struct upstream_h2_stream *call = container_of(wait, struct upstream_h2_stream, window);
-    if (call->h2 == NULL || call->is_closed)
-        call->unconsumed = 0;
-    if (call->is_paused || call->unconsumed == 0 ||
-        !backpressure_admits(&call->upstream.worker->backpressure, wait))
+    struct upstream_h2_stream *stream =
+        container_of(wait, struct upstream_h2_stream, window);
+    if (stream->h2 == NULL || stream->is_closed)
+        stream->unconsumed = 0;
+    if (stream->is_paused || stream->unconsumed == 0 ||
+        !backpressure_admits(&stream->upstream.worker->backpressure, wait))
         return;
-    grow_window(call);
-    nghttp2_session_consume_stream(call->h2->session, call->id, call->unconsumed);
-    upstream_h2_wants_flush(call->h2);
-    call->unconsumed = 0;
+    grow_window(stream);
+    nghttp2_session_consume_stream(stream->h2->session, stream->id, stream->unconsumed);
+    upstream_h2_wants_flush(stream->h2);
+    stream->unconsumed = 0;
 }
 
 struct upstream_h2_stream *upstream_h2_stream_new(struct upstream_h2 *h2)
 {
     struct worker *worker = h2->upstream_conn->upstream.worker;
-    struct upstream_h2_stream *call = worker->h2_client.free_streams;
-    if (call != NULL) {
-        worker->h2_client.free_streams = call->next_free;
+    struct upstream_h2_stream *stream = worker->h2_client.free_streams;
+    if (stream != NULL) {
+        worker->h2_client.free_streams = stream->next_free;
     } else {
-        call = malloc(sizeof *call);
-        if (call == NULL)
+        stream = malloc(sizeof *stream);
+        if (stream == NULL)
             return NULL;
         worker->allocated++;
     }
-    *call = (struct upstream_h2_stream){
+    *stream = (struct upstream_h2_stream){
         .upstream = {.type = &http2,
                      .worker = worker,
                      .endpoint = h2->upstream_conn->upstream.endpoint,
                      .is_connected = h2->upstream_conn->upstream.is_connected},
         .h2 = h2,
         .window = {.go_on = open_window}};
-    list_append(&h2->calls, &call->link);
+    list_append(&h2->calls, &stream->link);
     h2->call_count++;
-    return call;
+    return stream;
 }
 
-static void release(struct upstream_h2_stream *call)
+static void release(struct upstream_h2_stream *stream)
 {
-    struct worker *worker = call->upstream.worker;
-    struct upstream_h2 *h2 = call->h2;
+    struct worker *worker = stream->upstream.worker;
+    struct upstream_h2 *h2 = stream->h2;
 
-    block_give(&worker->blocks, call->out);
-    block_give(&worker->blocks, call->lines);
-    block_give(&worker->blocks, call->head.bytes);
-    block_give(&worker->blocks, call->trailers.bytes);
-    while (call->in != NULL) {
-        struct block *block = call->in;
-        call->in = block->next;
+    block_give(&worker->blocks, stream->out);
+    block_give(&worker->blocks, stream->lines);
+    block_give(&worker->blocks, stream->head.bytes);
+    block_give(&worker->blocks, stream->trailers.bytes);
+    while (stream->in != NULL) {
+        struct block *block = stream->in;
+        stream->in = block->next;
         block_give(&worker->blocks, block);
     }
-    h2_window_release(&call->growth, worker);
-    call->out = call->lines = call->head.bytes = call->trailers.bytes = call->in = NULL;
-    backpressure_leave(&worker->backpressure, &call->window);
-    list_remove(&call->in_news);
-    list_remove(&call->link);
-    call->upstream.user = NULL;
-    call->upstream.endpoint = NULL;
-    call->h2 = NULL;
-    call->next_free = worker->h2_client.ended_streams;
-    worker->h2_client.ended_streams = call;
+    h2_window_release(&stream->growth, worker);
+    stream->out = stream->lines = stream->head.bytes = stream->trailers.bytes = stream->in =
+        NULL;
+    backpressure_leave(&worker->backpressure, &stream->window);
+    list_remove(&stream->in_news);
+    list_remove(&stream->link);
+    stream->upstream.user = NULL;
+    stream->upstream.endpoint = NULL;
+    stream->h2 = NULL;
+    stream->next_free = worker->h2_client.ended_streams;
+    worker->h2_client.ended_streams = stream;
     if (h2 != NULL) {
         h2->call_count--;
         upstream_h2_settle(h2);
@@ -126,21 +128,21 @@ static void release(struct upstream_h2_stream *call)
 
 void upstream_h2_stream_recycle(struct worker *worker)
 {
-    struct upstream_h2_stream *call;
-    while ((call = worker->h2_client.ended_streams) != NULL) {
-        worker->h2_client.ended_streams = call->next_free;
-        call->next_free = worker->h2_client.free_streams;
-        worker->h2_client.free_streams = call;
+    struct upstream_h2_stream *stream;
+    while ((stream = worker->h2_client.ended_streams) != NULL) {
+        worker->h2_client.ended_streams = stream->next_free;
+        stream->next_free = worker->h2_client.free_streams;
+        worker->h2_client.free_streams = stream;
     }
 }
 
 void upstream_h2_stream_free_all(struct worker *worker)
 {
-    struct upstream_h2_stream *call;
+    struct upstream_h2_stream *stream;
     upstream_h2_stream_recycle(worker);
-    while ((call = worker->h2_client.free_streams) != NULL) {
-        worker->h2_client.free_streams = call->next_free;
-        free(call);
+    while ((stream = worker->h2_client.free_streams) != NULL) {
+        worker->h2_client.free_streams = stream->next_free;
+        free(stream);
     }
 }
 
@@ -149,10 +151,10 @@ void upstream_h2_stream_free_all(struct worker *worker)
 static ssize_t on_source(nghttp2_session *session, int32_t id, uint8_t *to, size_t size,
                          uint32_t *flags, nghttp2_data_source *source, void *user)
 {
-    struct upstream_h2_stream *call = nghttp2_session_get_stream_user_data(session, id);
+    struct upstream_h2_stream *stream = nghttp2_session_get_stream_user_data(session, id);
     (void)source, (void)user;
-    return call == NULL ? NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE
-                        : upstream_h2_stream_read(call, to, size, flags);
+    return stream == NULL ? NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE
+                          : upstream_h2_stream_read(stream, to, size, flags);
 }
 
 static void nv_of(nghttp2_nv *nv, const struct h2_field *fields, size_t count)
@@ -164,116 +166,117 @@ static void nv_of(nghttp2_nv *nv, const struct h2_field *fields, size_t count)
                              .valuelen = fields[i].value.size};
 }
 
-static bool begin(struct upstream_h2_stream *call, struct slice head, bool has_body)
+static bool begin(struct upstream_h2_stream *stream, struct slice head, bool has_body)
 {
     struct h2_field fields[HTTP_HEADERS_MAX + H2_HEAD_EXTRA];
     nghttp2_nv nv[HTTP_HEADERS_MAX + H2_HEAD_EXTRA];
     nghttp2_data_provider provider = {.read_callback = on_source};
     struct slice scheme =
-        conn_is_secure(&call->h2->upstream_conn->conn) ? SLICE("https") : SLICE("http");
+        conn_is_secure(&stream->h2->upstream_conn->conn) ? SLICE("https") : SLICE("http");
     size_t count =
         h2_head_of_request(head, scheme, fields, HTTP_HEADERS_MAX + H2_HEAD_EXTRA);
     if (count == 0)
         return false;
     nv_of(nv, fields, count);
-    call->id = nghttp2_submit_request(call->h2->session, NULL, nv, count,
-                                      has_body ? &provider : NULL, call);
-    call->sent_ms = core_now_ms(call->upstream.worker);
-    return call->id > 0;
+    stream->id = nghttp2_submit_request(stream->h2->session, NULL, nv, count,
+                                        has_body ? &provider : NULL, stream);
+    stream->sent_ms = core_now_ms(stream->upstream.worker);
+    return stream->id > 0;
 }
 
-static size_t pending(const struct upstream_h2_stream *call)
+static size_t pending(const struct upstream_h2_stream *stream)
 {
-    return call->out == NULL ? 0 : call->out->size - call->out_at;
+    return stream->out == NULL ? 0 : stream->out->size - stream->out_at;
 }
 
 /* Keeps the trailers: the text between the last chunk's size and the empty line. */
-static bool keep_lines(struct upstream_h2_stream *call, struct slice end)
+static bool keep_trailers(struct upstream_h2_stream *stream, struct slice end)
 {
     size_t before = CHUNKED_LAST.size - 2;
     if (end.size <= CHUNKED_LAST.size)
         return true;
-    return block_append(blocks_of(call), &call->lines,
+    return block_append(blocks_of(stream), &stream->lines,
                         slice_sub(end, before, end.size - CHUNKED_LAST.size));
 }
 
 /* Compacts the block first. An upstream that reads a little at a time never empties it, and
  * its size is limited. */
-static bool keep_body(struct upstream_h2_stream *call, struct slice data)
+static bool keep_body(struct upstream_h2_stream *stream, struct slice data)
 {
-    struct block *out = call->out;
+    struct block *out = stream->out;
 
-    if (out != NULL && call->out_at > 0 && block_room(out) < data.size) {
-        out->size -= call->out_at;
-        memmove(out->data, out->data + call->out_at, out->size);
-        call->out_at = 0;
+    if (out != NULL && stream->out_at > 0 && block_room(out) < data.size) {
+        out->size -= stream->out_at;
+        memmove(out->data, out->data + stream->out_at, out->size);
+        stream->out_at = 0;
     }
-    return block_append(blocks_of(call), &call->out, data);
+    return block_append(blocks_of(stream), &stream->out, data);
 }
 
 static enum conn_result send_out(struct upstream *upstream, struct send_vec *send_vec)
 {
-    struct upstream_h2_stream *call = of(upstream);
+    struct upstream_h2_stream *stream = of(upstream);
 
-    if (call->h2 == NULL || call->is_closed)
+    if (stream->h2 == NULL || stream->is_closed)
         return CONN_FAILED;
     upstream->has_local_error = true; /* nothing below depends on the upstream */
     for (unsigned i = SEND_VEC_PIECES; i < send_vec->count; i++)
-        if (!keep_body(call, slice_of(send_vec->bufs[i].base, send_vec->bufs[i].len)))
+        if (!keep_body(stream, slice_of(send_vec->bufs[i].base, send_vec->bufs[i].len)))
             return CONN_FAILED;
-    if (send_vec->is_last && send_vec->is_chunked && !keep_lines(call, send_vec->end))
+    if (send_vec->is_last && send_vec->is_chunked && !keep_trailers(stream, send_vec->end))
         return CONN_FAILED;
-    call->is_last = send_vec->is_last;
+    stream->is_last = send_vec->is_last;
     if (send_vec->head.size > 0) {
-        if (!begin(call, send_vec->head,
-                   !call->is_last || call->out != NULL || call->lines != NULL))
+        if (!begin(stream, send_vec->head,
+                   !stream->is_last || stream->out != NULL || stream->lines != NULL))
             return CONN_FAILED;
-    } else if (call->is_deferred) {
-        call->is_deferred = false;
-        nghttp2_session_resume_data(call->h2->session, call->id);
+    } else if (stream->is_deferred) {
+        stream->is_deferred = false;
+        nghttp2_session_resume_data(stream->h2->session, stream->id);
     }
     upstream->has_local_error = false;
-    upstream_h2_wants_flush(call->h2);
-    call->is_queued = pending(call) >= OUT_FULL_BYTES;
-    return call->is_queued ? CONN_QUEUED : CONN_SENT;
+    upstream_h2_wants_flush(stream->h2);
+    stream->is_queued = pending(stream) >= OUT_FULL_BYTES;
+    return stream->is_queued ? CONN_QUEUED : CONN_SENT;
 }
 
-static bool send_trailers(struct upstream_h2_stream *call)
+static bool send_trailers(struct upstream_h2_stream *stream)
 {
     struct h2_field fields[HTTP_HEADERS_MAX];
     nghttp2_nv nv[HTTP_HEADERS_MAX];
-    size_t count = h2_head_of_trailers(block_slice(call->lines), fields, HTTP_HEADERS_MAX);
+    size_t count =
+        h2_head_of_trailers(block_slice(stream->lines), fields, HTTP_HEADERS_MAX);
     if (count == 0)
         return false;
     nv_of(nv, fields, count);
-    return nghttp2_submit_trailer(call->h2->session, call->id, nv, count) == 0;
+    return nghttp2_submit_trailer(stream->h2->session, stream->id, nv, count) == 0;
 }
 
-ssize_t upstream_h2_stream_read(struct upstream_h2_stream *call, uint8_t *to, size_t size,
+ssize_t upstream_h2_stream_read(struct upstream_h2_stream *stream, uint8_t *to, size_t size,
                                 uint32_t *flags)
 {
-    size_t left = pending(call);
+    size_t left = pending(stream);
 
-    if (left == 0 && !call->is_last) {
-        call->is_deferred = true;
+    if (left == 0 && !stream->is_last) {
+        stream->is_deferred = true;
         return NGHTTP2_ERR_DEFERRED;
     }
     if (size > left)
         size = left;
     if (size > 0)
-        memcpy(to, call->out->data + call->out_at, size);
-    call->moved_ms = core_now_ms(call->upstream.worker);
-    call->out_at += size;
+        memcpy(to, stream->out->data + stream->out_at, size);
+    stream->moved_ms = core_now_ms(stream->upstream.worker);
+    stream->out_at += size;
     if (size == left) {
-        block_give(blocks_of(call), call->out);
-        call->out = NULL;
-        call->out_at = 0;
+        block_give(blocks_of(stream), stream->out);
+        stream->out = NULL;
+        stream->out_at = 0;
     }
-    if (call->is_queued && left - size <= OUT_LOW_BYTES)
-        has_news(call);
-    if (size == left && call->is_last) {
+    if (stream->is_queued && left - size <= OUT_LOW_BYTES)
+        schedule_event(stream);
+    if (size == left && stream->is_last) {
         *flags |= NGHTTP2_DATA_FLAG_EOF;
-        if (call->lines != NULL && send_trailers(call))
+        if (stream->lines != NULL && send_trailers(stream))
             *flags |= NGHTTP2_DATA_FLAG_NO_END_STREAM;
     }
     return (ssize_t)size;
@@ -292,40 +295,41 @@ static bool is_sending(const struct upstream *upstream)
 
 /* ---- responses ---- */
 
-static void reset(struct upstream_h2_stream *call, uint32_t error_code)
+static void reset(struct upstream_h2_stream *stream, uint32_t error_code)
 {
-    if (call->id == 0 || call->is_closed || call->h2 == NULL)
+    if (stream->id == 0 || stream->is_closed || stream->h2 == NULL)
         return;
-    nghttp2_session_set_stream_user_data(call->h2->session, call->id, NULL);
-    nghttp2_submit_rst_stream(call->h2->session, NGHTTP2_FLAG_NONE, call->id, error_code);
-    upstream_h2_wants_flush(call->h2);
+    nghttp2_session_set_stream_user_data(stream->h2->session, stream->id, NULL);
+    nghttp2_submit_rst_stream(stream->h2->session, NGHTTP2_FLAG_NONE, stream->id,
+                              error_code);
+    upstream_h2_wants_flush(stream->h2);
 }
 
-static struct h2_part *part_of(struct upstream_h2_stream *call)
+static struct h2_part *part_of(struct upstream_h2_stream *stream)
 {
-    return call->has_head || call->is_told ? &call->trailers : &call->head;
+    return stream->has_head || stream->is_told ? &stream->trailers : &stream->head;
 }
 
-bool upstream_h2_stream_field(struct upstream_h2_stream *call, struct slice name,
+bool upstream_h2_stream_field(struct upstream_h2_stream *stream, struct slice name,
                               struct slice value)
 {
-    struct h2_part *part = part_of(call);
+    struct h2_part *part = part_of(stream);
     struct h2_fields *fields = &part->fields;
 
-    if (part == &call->head && slice_equal(name, SLICE(":status")))
-        call->is_interim = value.size > 0 && value.data[0] == '1';
-    if (call->is_invalid || h2_fields_add(fields, name, value))
-        return !call->is_invalid;
+    if (part == &stream->head && slice_equal(name, SLICE(":status")))
+        stream->is_interim = value.size > 0 && value.data[0] == '1';
+    if (stream->is_invalid || h2_fields_add(fields, name, value))
+        return !stream->is_invalid;
     size_t size = fields->size + H2_FIELD_OVERHEAD + name.size + value.size;
     struct block *larger =
-        size > ANSWER_HEAD_BYTES ? NULL : block_take(blocks_of(call), size);
+        size > RESPONSE_HEAD_BYTES ? NULL : block_take(blocks_of(stream), size);
     if (larger == NULL) {
-        call->is_invalid = true;
+        stream->is_invalid = true;
         return false;
     }
     if (fields->size > 0)
         memcpy(larger->data, fields->data, fields->size);
-    block_give(blocks_of(call), part->bytes);
+    block_give(blocks_of(stream), part->bytes);
     part->bytes = larger;
     fields->data = larger->data;
     fields->capacity = larger->capacity;
@@ -333,98 +337,98 @@ bool upstream_h2_stream_field(struct upstream_h2_stream *call, struct slice name
 }
 
 /* Returns NULL if the head is invalid. */
-static const struct http_message *head_of(struct upstream_h2_stream *call)
+static const struct http_message *head_of(struct upstream_h2_stream *stream)
 {
-    struct head_reader_head *scratch = call->upstream.worker->response;
+    struct head_reader_head *scratch = stream->upstream.worker->response;
     message_init(&scratch->message, scratch->headers, HTTP_HEADERS_MAX);
-    if (call->is_invalid ||
-        h2_head_response(&call->head.fields, &scratch->message,
-                         (enum http_method)call->upstream.method,
-                         call->is_interim || !call->is_ended || call->in != NULL ||
-                             call->trailers.bytes != NULL) != H1_DONE)
+    if (stream->is_invalid ||
+        h2_head_response(&stream->head.fields, &scratch->message,
+                         (enum http_method)stream->upstream.method,
+                         stream->is_interim || !stream->is_ended || stream->in != NULL ||
+                             stream->trailers.bytes != NULL) != H1_DONE)
         return NULL;
     return &scratch->message;
 }
 
-static void interim(struct upstream_h2_stream *call)
+static void interim(struct upstream_h2_stream *stream)
 {
-    struct upstream *upstream = &call->upstream;
-    const struct http_message *message = head_of(call);
+    struct upstream *upstream = &stream->upstream;
+    const struct http_message *message = head_of(stream);
     if (message == NULL) {
-        call->is_invalid = true;
-        has_news(call);
+        stream->is_invalid = true;
+        schedule_event(stream);
         return;
     }
     upstream->events->answered(upstream, message, (struct slice){NULL, 0});
-    block_give(blocks_of(call), call->head.bytes);
-    call->head = (struct h2_part){.bytes = NULL};
+    block_give(blocks_of(stream), stream->head.bytes);
+    stream->head = (struct h2_part){.bytes = NULL};
 }
 
-void upstream_h2_stream_fields_end(struct upstream_h2_stream *call)
+void upstream_h2_stream_fields_end(struct upstream_h2_stream *stream)
 {
-    call->upstream.has_answered = true;
-    if (call->is_interim && !call->is_invalid) {
-        interim(call);
+    stream->upstream.has_answered = true;
+    if (stream->is_interim && !stream->is_invalid) {
+        interim(stream);
         return;
     }
-    call->has_head = !call->is_told;
-    has_news(call);
+    stream->has_head = !stream->is_told;
+    schedule_event(stream);
 }
 
 /* DATA or END_STREAM before the final head makes the response malformed. */
-static void require_head(struct upstream_h2_stream *call)
+static void require_head(struct upstream_h2_stream *stream)
 {
-    if (!call->has_head && !call->is_told)
-        call->is_invalid = true;
+    if (!stream->has_head && !stream->is_told)
+        stream->is_invalid = true;
 }
 
-bool upstream_h2_stream_data(struct upstream_h2_stream *call, struct slice data)
+bool upstream_h2_stream_data(struct upstream_h2_stream *stream, struct slice data)
 {
-    require_head(call);
-    has_news(call);
-    if (call->in == NULL ||
-        (call->in == call->in_last && call->in->size + data.size <= BLOCK_HUGE)) {
-        const bool is_kept = block_append(blocks_of(call), &call->in, data);
-        call->in_last = call->in; /* a single block grows by moving */
+    require_head(stream);
+    schedule_event(stream);
+    if (stream->in == NULL ||
+        (stream->in == stream->in_last && stream->in->size + data.size <= BLOCK_HUGE)) {
+        const bool is_kept = block_append(blocks_of(stream), &stream->in, data);
+        stream->in_last = stream->in; /* a single block grows by moving */
         return is_kept;
     }
-    if (block_room(call->in_last) < data.size) {
-        struct block *block = block_take(blocks_of(call), BLOCK_LARGE);
+    if (block_room(stream->in_last) < data.size) {
+        struct block *block = block_take(blocks_of(stream), BLOCK_LARGE);
         if (block == NULL)
             return false;
-        call->in_last->next = block;
-        call->in_last = block;
+        stream->in_last->next = block;
+        stream->in_last = block;
     }
-    return block_append(blocks_of(call), &call->in_last, data);
+    return block_append(blocks_of(stream), &stream->in_last, data);
 }
 
-void upstream_h2_stream_end(struct upstream_h2_stream *call)
+void upstream_h2_stream_end(struct upstream_h2_stream *stream)
 {
-    require_head(call);
-    call->is_ended = true;
-    has_news(call);
+    require_head(stream);
+    stream->is_ended = true;
+    schedule_event(stream);
 }
 
-void upstream_h2_stream_closed(struct upstream_h2_stream *call, uint32_t error_code)
+void upstream_h2_stream_closed(struct upstream_h2_stream *stream, uint32_t error_code)
 {
-    call->is_closed = true;
-    call->is_torn = !call->is_ended;
-    call->error_code = error_code;
+    stream->is_closed = true;
+    stream->is_torn = !stream->is_ended;
+    stream->error_code = error_code;
     /* The upstream reset this stream, so the connection was not stale. */
-    if (call->is_torn)
-        call->upstream.has_answered = true;
-    has_news(call);
+    if (stream->is_torn)
+        stream->upstream.has_answered = true;
+    schedule_event(stream);
 }
 
 static bool read_on(struct upstream *upstream)
 {
-    struct upstream_h2_stream *call = of(upstream);
-    if (!call->is_paused)
+    struct upstream_h2_stream *stream = of(upstream);
+    if (!stream->is_paused)
         return true;
-    call->is_paused = false;
-    open_window(&call->window);
-    if (call->in != NULL || call->is_ended)
-        has_news(call);
+    stream->is_paused = false;
+    open_window(&stream->window);
+    if (stream->in != NULL || stream->is_ended)
+        schedule_event(stream);
     return true;
 }
 
@@ -436,48 +440,49 @@ static void pause_reading(struct upstream *upstream)
 static enum upstream_part piece(struct upstream *upstream, struct slice *data,
                                 struct slice *ret_piece)
 {
-    struct upstream_h2_stream *call = of(upstream);
+    struct upstream_h2_stream *stream = of(upstream);
 
-    *ret_piece = call->has_no_body ? (struct slice){NULL, 0} : *data;
+    *ret_piece = stream->has_no_body ? (struct slice){NULL, 0} : *data;
     *data = slice_from(*data, data->size);
-    call->is_delivered = call->is_ended && call->in == NULL;
-    return call->is_delivered ? UPSTREAM_LAST : UPSTREAM_MORE;
+    stream->is_delivered = stream->is_ended && stream->in == NULL;
+    return stream->is_delivered ? UPSTREAM_LAST : UPSTREAM_MORE;
 }
 
 /* ---- delivering events ---- */
 
-static void fail(struct upstream_h2_stream *call, enum upstream_end end)
+static void fail(struct upstream_h2_stream *stream, enum upstream_end end)
 {
-    reset(call, end == UPSTREAM_INVALID ? NGHTTP2_PROTOCOL_ERROR : NGHTTP2_CANCEL);
-    call->is_closed = true;
-    call->upstream.events->ended(&call->upstream, end);
+    reset(stream, end == UPSTREAM_INVALID ? NGHTTP2_PROTOCOL_ERROR : NGHTTP2_CANCEL);
+    stream->is_closed = true;
+    stream->upstream.events->ended(&stream->upstream, end);
 }
 
 /* Delivers the first block of the buffered body, after `message` if that is not NULL. */
-static void tell_body(struct upstream_h2_stream *call, const struct http_message *message)
+static void deliver_body(struct upstream_h2_stream *stream,
+                         const struct http_message *message)
 {
-    struct upstream *upstream = &call->upstream;
-    struct buffer_pool *blocks = blocks_of(call);
-    struct block *in = call->in, *bytes = call->head.bytes;
+    struct upstream *upstream = &stream->upstream;
+    struct buffer_pool *blocks = blocks_of(stream);
+    struct block *in = stream->in, *bytes = stream->head.bytes;
     size_t size = in == NULL ? 0 : in->size;
     struct slice data = in == NULL ? (struct slice){NULL, 0} : block_slice(in);
     struct slice lines;
 
-    if (call->has_length) { /* RFC 9113 §8.1.1 */
-        const bool is_last = call->is_ended && (in == NULL || in->next == NULL);
-        if (size > call->length_left || (is_last && size < call->length_left)) {
-            fail(call, UPSTREAM_INVALID);
+    if (stream->has_length) { /* RFC 9113 §8.1.1 */
+        const bool is_last = stream->is_ended && (in == NULL || in->next == NULL);
+        if (size > stream->length_left || (is_last && size < stream->length_left)) {
+            fail(stream, UPSTREAM_INVALID);
             return;
         }
-        call->length_left -= size;
+        stream->length_left -= size;
     }
-    call->in = in == NULL ? NULL : in->next;
-    call->head.bytes = NULL; /* the block must outlive the stream */
-    if (call->trailers.bytes != NULL && upstream->gives_trailers && call->is_ended &&
-        call->in == NULL && h2_head_trailers(&call->trailers.fields, true, &lines) &&
+    stream->in = in == NULL ? NULL : in->next;
+    stream->head.bytes = NULL; /* the block must outlive the stream */
+    if (stream->trailers.bytes != NULL && upstream->gives_trailers && stream->is_ended &&
+        stream->in == NULL && h2_head_trailers(&stream->trailers.fields, true, &lines) &&
         lines.size > 0)
         upstream->events->trailers(upstream, lines);
-    call->unconsumed += size;
+    stream->unconsumed += size;
     if (message != NULL)
         upstream->events->answered(upstream, message, data);
     else
@@ -486,87 +491,89 @@ static void tell_body(struct upstream_h2_stream *call, const struct http_message
     block_give(blocks, bytes);
     if (upstream->user == NULL)
         return;
-    open_window(&call->window);
-    if ((call->in != NULL && !call->is_paused) || (call->is_delivered && call->is_closed))
-        has_news(call);
+    open_window(&stream->window);
+    if ((stream->in != NULL && !stream->is_paused) ||
+        (stream->is_delivered && stream->is_closed))
+        schedule_event(stream);
 }
 
-static void tell(struct upstream_h2_stream *call)
+static void deliver_events(struct upstream_h2_stream *stream)
 {
-    struct upstream *upstream = &call->upstream;
+    struct upstream *upstream = &stream->upstream;
 
     if (upstream->user == NULL)
         return;
-    if (call->is_torn) {
-        fail(call, call->error_code == NGHTTP2_REFUSED_STREAM && !call->is_told
-                       ? UPSTREAM_UNPROCESSED
-                       : UPSTREAM_RESET);
+    if (stream->is_torn) {
+        fail(stream, stream->error_code == NGHTTP2_REFUSED_STREAM && !stream->is_told
+                         ? UPSTREAM_UNPROCESSED
+                         : UPSTREAM_RESET);
         return;
     }
-    if (call->is_invalid) {
-        fail(call, UPSTREAM_INVALID);
+    if (stream->is_invalid) {
+        fail(stream, UPSTREAM_INVALID);
         return;
     }
-    if (call->is_queued && pending(call) <= OUT_LOW_BYTES) {
-        call->is_queued = false;
+    if (stream->is_queued && pending(stream) <= OUT_LOW_BYTES) {
+        stream->is_queued = false;
         upstream->events->drained(upstream, false);
         if (upstream->user == NULL)
             return;
     }
-    if (call->is_delivered) {
-        if (call->is_closed)
+    if (stream->is_delivered) {
+        if (stream->is_closed)
             upstream->events->ended(upstream, UPSTREAM_EOF);
-    } else if (call->has_head) {
-        const struct http_message *message = head_of(call);
+    } else if (stream->has_head) {
+        const struct http_message *message = head_of(stream);
         if (message == NULL) {
-            fail(call, UPSTREAM_INVALID);
+            fail(stream, UPSTREAM_INVALID);
             return;
         }
-        call->has_head = false;
-        call->is_told = true;
-        call->has_no_body = upstream->method == HTTP_METHOD_HEAD ||
-                            message->status == 204 || message->status == 304;
-        call->has_length = message->has_length && !call->has_no_body;
-        call->length_left = message->content_length;
-        tell_body(call, message);
-    } else if (call->is_told && !call->is_paused && (call->in != NULL || call->is_ended)) {
-        tell_body(call, NULL);
+        stream->has_head = false;
+        stream->is_told = true;
+        stream->has_no_body = upstream->method == HTTP_METHOD_HEAD ||
+                              message->status == 204 || message->status == 304;
+        stream->has_length = message->has_length && !stream->has_no_body;
+        stream->length_left = message->content_length;
+        deliver_body(stream, message);
+    } else if (stream->is_told && !stream->is_paused &&
+               (stream->in != NULL || stream->is_ended)) {
+        deliver_body(stream, NULL);
     }
 }
 
 void upstream_h2_stream_tell_all(struct worker *worker)
 {
     while (!list_is_empty(&worker->h2_client.news)) {
-        struct upstream_h2_stream *call =
+        struct upstream_h2_stream *stream =
             container_of(worker->h2_client.news.next, struct upstream_h2_stream, in_news);
-        list_remove(&call->in_news);
-        tell(call);
+        list_remove(&stream->in_news);
+        deliver_events(stream);
     }
 }
 
-void upstream_h2_stream_connected(struct upstream_h2_stream *call, bool is_there)
+void upstream_h2_stream_connected(struct upstream_h2_stream *stream, bool is_connected)
 {
-    struct upstream *upstream = &call->upstream;
-    upstream->is_connected = is_there;
+    struct upstream *upstream = &stream->upstream;
+    upstream->is_connected = is_connected;
     if (upstream->user == NULL)
-        release(call);
+        release(stream);
     else
-        upstream->events->connected(upstream, is_there);
+        upstream->events->connected(upstream, is_connected);
 }
 
-void upstream_h2_stream_lost(struct upstream_h2_stream *call)
+void upstream_h2_stream_lost(struct upstream_h2_stream *stream)
 {
-    struct upstream *upstream = &call->upstream;
-    call->is_closed = true;
+    struct upstream *upstream = &stream->upstream;
+    stream->is_closed = true;
     if (upstream->user == NULL) {
-        release(call);
+        release(stream);
         return;
     }
-    if (call->is_ended && !call->is_torn) { /* the whole response has arrived */
-        list_remove(&call->link);
-        call->h2->call_count--;
-        call->h2 = NULL;
-        has_news(call);
+    if (stream->is_ended && !stream->is_torn) { /* the whole response has arrived */
+        list_remove(&stream->link);
+        stream->h2->call_count--;
+        stream->h2 = NULL;
+        schedule_event(stream);
         return;
     }
     upstream->events->ended(upstream,
@@ -577,27 +584,27 @@ void upstream_h2_stream_lost(struct upstream_h2_stream *call)
 
 static void give(struct upstream *upstream, bool is_clean)
 {
-    struct upstream_h2_stream *call = of(upstream);
+    struct upstream_h2_stream *stream = of(upstream);
     (void)is_clean; /* it does not affect the connection */
-    reset(call, NGHTTP2_NO_ERROR);
-    release(call);
+    reset(stream, NGHTTP2_NO_ERROR);
+    release(stream);
 }
 
 static void close_it(struct upstream *upstream)
 {
-    struct upstream_h2_stream *call = of(upstream);
-    struct upstream_h2 *h2 = call->h2;
+    struct upstream_h2_stream *stream = of(upstream);
+    struct upstream_h2 *h2 = stream->h2;
     if (upstream->endpoint == NULL)
         return;
     /* A connection that has gone silent, or did not connect in time, gets no more
      * streams. */
     if (h2 != NULL &&
         (!upstream->is_connected ||
-         (!upstream->has_answered && call->id > 0 && h2->heard_ms <= call->sent_ms &&
-          core_now_ms(upstream->worker) > call->sent_ms + SILENT_MS)))
+         (!upstream->has_answered && stream->id > 0 && h2->heard_ms <= stream->sent_ms &&
+          core_now_ms(upstream->worker) > stream->sent_ms + SILENT_MS)))
         upstream_h2_leave(h2);
-    reset(call, NGHTTP2_CANCEL);
-    release(call);
+    reset(stream, NGHTTP2_CANCEL);
+    release(stream);
 }
 
 static void shut_down(struct upstream *upstream)
@@ -607,11 +614,11 @@ static void shut_down(struct upstream *upstream)
 
 static uint64_t progress_ms(struct upstream *upstream, uint64_t now_ms)
 {
-    const struct upstream_h2_stream *call = of(upstream);
+    const struct upstream_h2_stream *stream = of(upstream);
 
-    if (list_is_linked(&call->window.link))
+    if (list_is_linked(&stream->window.link))
         return now_ms;
-    return call->moved_ms > call->sent_ms ? call->moved_ms : call->sent_ms;
+    return stream->moved_ms > stream->sent_ms ? stream->moved_ms : stream->sent_ms;
 }
 
 static const struct upstream_type http2 = {

@@ -58,17 +58,17 @@ struct upstream_h2_stream {
 struct upstream_h2_stream *upstream_h2_stream_new(struct upstream_h2 *h2);
 /* The connection was established, failed to connect, or was lost. The stream may be
  * released on return. */
-void upstream_h2_stream_connected(struct upstream_h2_stream *call, bool is_there);
-void upstream_h2_stream_lost(struct upstream_h2_stream *call);
+void upstream_h2_stream_connected(struct upstream_h2_stream *stream, bool is_connected);
+void upstream_h2_stream_lost(struct upstream_h2_stream *stream);
 
 /* From nghttp2. */
-bool upstream_h2_stream_field(struct upstream_h2_stream *call, struct slice name,
+bool upstream_h2_stream_field(struct upstream_h2_stream *stream, struct slice name,
                               struct slice value);
-void upstream_h2_stream_fields_end(struct upstream_h2_stream *call);
-bool upstream_h2_stream_data(struct upstream_h2_stream *call, struct slice data);
-void upstream_h2_stream_end(struct upstream_h2_stream *call);
-void upstream_h2_stream_closed(struct upstream_h2_stream *call, uint32_t error_code);
-ssize_t upstream_h2_stream_read(struct upstream_h2_stream *call, uint8_t *to, size_t size,
+void upstream_h2_stream_fields_end(struct upstream_h2_stream *stream);
+bool upstream_h2_stream_data(struct upstream_h2_stream *stream, struct slice data);
+void upstream_h2_stream_end(struct upstream_h2_stream *stream);
+void upstream_h2_stream_closed(struct upstream_h2_stream *stream, uint32_t error_code);
+ssize_t upstream_h2_stream_read(struct upstream_h2_stream *stream, uint8_t *to, size_t size,
                                 uint32_t *flags);
 
 /* Delivers the pending events of all streams. */
