@@ -12,7 +12,7 @@ static bool read_list(struct policy_compile *compile,
 {
     const struct addresses_policy *policy = section->section;
     const struct blob *blob = &policy->deny_list;
-    struct error err = {.text = "this node reads no files"};
+    struct error err = {.text = "this node cannot read files"};
     struct slice list = blob->form == BLOB_INLINE ? blob->value : SLICE("");
 
     if (blob->form == BLOB_NONE || blob->form == BLOB_INLINE ||
@@ -26,7 +26,7 @@ static bool read_list(struct policy_compile *compile,
         }
         error_set(&err, GW_INVALID, "line %zu is neither an address nor a prefix", wrong);
     }
-    error_wrap(&err, "addresses.denyList cannot be read, so it denies all");
+    error_wrap(&err, "addresses.denyList cannot be read, so it denies all addresses");
     if (compile->warn != NULL)
         compile->warn(compile->context, err.text);
     return false;

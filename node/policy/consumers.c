@@ -49,7 +49,7 @@ static void put(struct building *building, const struct credential *credential)
             continue;
         char text[200];
         snprintf(text, sizeof text,
-                 "Consumers %.*s and %.*s have a credential in common: it is refused",
+                 "Consumers %.*s and %.*s have a credential in common, so it is rejected",
                  SLICE_ARG(other->consumer->name), SLICE_ARG(credential->consumer->name));
         if (building->warn != NULL && !other->is_ambiguous)
             building->warn(building->context, text);

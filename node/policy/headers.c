@@ -34,7 +34,7 @@ static enum result check_name(struct slice name, bool is_request, struct error *
     if (!headers_is_reserved(name, is_request))
         return GW_OK;
     return error_set(err, GW_INVALID,
-                     "header '%.*s' is the gateway's own and cannot be changed",
+                     "header '%.*s' is reserved or invalid and cannot be changed",
                      SLICE_ARG(name));
 }
 

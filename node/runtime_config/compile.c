@@ -61,11 +61,11 @@ enum result compile_slot(struct compile *compile, struct slice key,
                    &runtime->slot_capacity, sizeof(struct health_slot *));
 
     if (place == NULL || key.data == NULL)
-        return error_set(err, GW_NO_MEMORY, "take a slot of the board");
+        return error_set(err, GW_NO_MEMORY, "allocate a health state slot");
     *place = health_slot_ref(runtime->health_state, key);
     if (*place == NULL) {
         runtime->slot_count--;
-        return error_set(err, GW_NO_MEMORY, "take a slot of the board");
+        return error_set(err, GW_NO_MEMORY, "allocate a health state slot");
     }
     *ret_slot = *place;
     return GW_OK;

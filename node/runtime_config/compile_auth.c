@@ -30,7 +30,7 @@ enum result compile_open(void *context, const struct resource *resource, const c
         return GW_OK;
     }
     return files == NULL
-               ? error_set(err, GW_NOT_FOUND, "this node reads no files")
+               ? error_set(err, GW_NOT_FOUND, "this node cannot read files")
                : files->open(files->owner, resource, path, blob, ret_content, err);
 }
 
@@ -46,7 +46,7 @@ static void find_keys(struct compile *compile, const struct resource *resource,
     if (own->form == BLOB_NONE && keys != NULL)
         result = keys->get(keys->owner, resource, &set->jwks, &set->wanted, &err);
     else if (own->form == BLOB_NONE)
-        result = error_set(&err, GW_NOT_FOUND, "keys are not fetched here");
+        result = error_set(&err, GW_NOT_FOUND, "this node does not fetch keys");
     else if ((result = compile_open(compile, resource, "spec.keys", own, &text, &err)) ==
              GW_OK)
         result = jwks_from_json(text, &set->jwks, &err);

@@ -15,7 +15,7 @@ static bool runs_here(struct compile *compile, const struct listener_spec *spec)
     if (!is_here)
         return false;
     if (spec->tls != NULL && compile->options->tls == NULL)
-        compile_warn(compile, "tls: not served yet");
+        compile_warn(compile, "tls: TLS is not available, so this Listener is not opened");
     else
         return true;
     return false;
@@ -29,7 +29,7 @@ static void compile_serve(struct compile *compile, const struct resource *resour
     struct error err;
 
     if (tls == NULL)
-        error_set(&err, GW_INVALID, "there is no TLS here");
+        error_set(&err, GW_INVALID, "TLS is not available on this node");
     else if (tls->serve(tls->owner, compile->catalog, resource, &listener->tls, &err) ==
              GW_OK)
         return;

@@ -81,7 +81,9 @@ static enum result target_template(struct compile *compile, struct slice text,
         template_compile(&compile->runtime->arena, text, ret_template, err);
 
     if (result == GW_OK && !is_target_text(*ret_template))
-        return error_set(err, GW_INVALID, "'%.*s' cannot stand in a URL", SLICE_ARG(text));
+        return error_set(err, GW_INVALID,
+                         "'%.*s' is not valid in a URL: expected visible ASCII without '#'",
+                         SLICE_ARG(text));
     return result;
 }
 
@@ -123,7 +125,9 @@ static enum result plan_rewrite(struct compile *compile, const struct rewrite_sp
         if (plan->has_prefix_rewrite)
             plan->stripped_prefix = stripped_prefix(route->path, spec->prefix);
         else
-            compile_warn(compile, "rewrite.prefix: a regex matches no prefix; use path");
+            compile_warn(
+                compile,
+                "rewrite.prefix has no effect with a regex match: use rewrite.path");
     }
     if (spec->path.size == 0)
         return GW_OK;
@@ -194,7 +198,7 @@ static enum result respond_from_file(struct compile *compile, struct slice path,
                                      struct plan *plan)
 {
     const struct compile_files *files = compile->options->files;
-    struct error err = {.text = "this node reads no files"};
+    struct error err = {.text = "this node cannot read files"};
 
     if (files != NULL && files->read(files->owner, path, &compile->runtime->arena,
                                      &plan->body, &err) == GW_OK)
@@ -204,7 +208,7 @@ static enum result respond_from_file(struct compile *compile, struct slice path,
     unreadable_note(compile, false, "respond.body", err.text);
     plan->status = plan->status < 400 ? 503 : plan->status;
     plan->respond_header_count = 0;
-    plan->body = SLICE("this node cannot read the file of this answer\n");
+    plan->body = SLICE("this node cannot read the file for this response\n");
     return GW_OK;
 }
 
@@ -263,7 +267,7 @@ static enum result plan_respond(struct compile *compile, const struct respond_sp
         respond_from_file(compile, spec->body.value, plan) != GW_OK)
         return error_set(err, GW_NO_MEMORY, "compile respond");
     if (spec->body.form == BLOB_SEALED)
-        compile_warn(compile, "respond.body: what all may read needs no seal; use {file}");
+        compile_warn(compile, "respond.body: a sealed body is not served: use {file}");
     return GW_OK;
 }
 
@@ -332,9 +336,9 @@ static enum result plan_mirror(struct compile *compile, const struct mirror_spec
 static void warn_unused(struct compile *compile, const struct route_spec *spec)
 {
     if (spec->mirror != NULL)
-        compile_warn(compile, "mirror: a route that answers itself has nothing to copy");
+        compile_warn(compile, "mirror has no effect on a route with respond or redirect");
     if (spec->fallback != NULL)
-        compile_warn(compile, "fallback: a route that answers itself needs none");
+        compile_warn(compile, "fallback has no effect on a route with respond or redirect");
 }
 
 /* A name for all the paths that it matches. */

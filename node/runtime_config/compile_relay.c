@@ -24,7 +24,7 @@
 
 static enum result no_memory(struct error *err)
 {
-    return error_set(err, GW_NO_MEMORY, "compile the way to other gateways");
+    return error_set(err, GW_NO_MEMORY, "compile the relay to other gateways");
 }
 
 static enum result slot_of(struct compile *compile, struct slice before, struct slice after,
@@ -44,7 +44,8 @@ static enum result compile_gateway(struct compile *compile,
     struct slice host;
 
     if (!host_port_parse(from->address, false, &host, &to->port))
-        return error_set(err, GW_INVALID, "node %.*s: address '%.*s' is no host:port",
+        return error_set(err, GW_INVALID,
+                         "node %.*s: invalid address '%.*s': expected host:port",
                          SLICE_ARG(from->name), SLICE_ARG(from->address));
     to->key = arena_printf(arena, RUNTIME_CONFIG_RELAY "/%.*s/%.*s", SLICE_ARG(from->name),
                            SLICE_ARG(from->address));

@@ -387,12 +387,12 @@ static enum result compile_tcp(struct compile *compile,
     if (result != GW_OK)
         return result;
     if (plan->guard != NULL)
-        compile_warn(compile, "auth, authorize: bytes say nothing of who sends them, so "
-                              "nobody gets through");
+        compile_warn(compile, "auth, authorize: a TCP connection has no credentials, so "
+                              "all connections are rejected");
     split->service = runtime_config_service(runtime, resource->listener->service);
     split->weight = 1;
     if (split->service == NULL)
-        return error_set(err, GW_INVALID, "no Service '%.*s'",
+        return error_set(err, GW_INVALID, "Service '%.*s' is not defined",
                          SLICE_ARG(resource->listener->service));
     plan_policy(plan, &set);
     plan->route = arena_printf(&runtime->arena, "Listener/%.*s", SLICE_ARG(listener->name));
@@ -480,14 +480,13 @@ static enum result compile_names(struct runtime_config *runtime, struct error *e
     struct router_route *routes =
         arena_alloc(&runtime->arena, (runtime->route_count + 1) * sizeof *routes);
     if (routes == NULL)
-        return error_set(err, GW_NO_MEMORY, "build the router of names");
+        return error_set(err, GW_NO_MEMORY, "build the SNI router");
     for (uint32_t i = 0; i < runtime->route_count; i++)
         if (router_takes_bytes(&runtime->routes[i]))
             routes[count++] = runtime->routes[i];
     runtime->names = router_build(&runtime->arena, routes, count);
-    return runtime->names == NULL
-               ? error_set(err, GW_NO_MEMORY, "build the router of names")
-               : GW_OK;
+    return runtime->names == NULL ? error_set(err, GW_NO_MEMORY, "build the SNI router")
+                                  : GW_OK;
 }
 
 enum result compile_routes(struct compile *compile, struct error *err)

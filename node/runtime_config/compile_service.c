@@ -90,7 +90,8 @@ static enum result compile_endpoint(struct compile *compile, struct slice servic
     struct slice host;
 
     if (!endpoint_address_parse(spec->address, &host, &ret_endpoint->port))
-        return error_set(err, GW_INVALID, "endpoint %.*s: address '%.*s' is no host:port",
+        return error_set(err, GW_INVALID,
+                         "endpoint %.*s: invalid address '%.*s': expected host:port",
                          SLICE_ARG(spec->name), SLICE_ARG(spec->address));
     ret_endpoint->key =
         arena_printf(arena, "%.*s/%.*s", SLICE_ARG(service), SLICE_ARG(spec->address));
@@ -277,7 +278,9 @@ static enum result compile_service(struct compile *compile, const struct resourc
                            &ret_service->balance_set))
         return error_set(err, GW_NO_MEMORY, "compile service");
     if (spec->tls != NULL && compile->options->tls == NULL)
-        compile_warn(compile, "tls: upstreams are called in plain text");
+        compile_warn(
+            compile,
+            "tls: TLS is not available, so upstream connections are not encrypted");
     if (spec->tls != NULL)
         return compile_dial(compile, resource, spec, &ret_service->tls, err);
     if (spec->health.type == HEALTH_HTTPS)

@@ -14,7 +14,7 @@ static const char *condition_words(const struct condition *miss)
     case CONDITION_PRESENT:
         return "is missing";
     case CONDITION_ABSENT:
-        return "is there";
+        return "is present";
     case CONDITION_EXACT:
         return "is not";
     case CONDITION_PREFIX:
@@ -115,13 +115,14 @@ void runtime_config_explain(const struct runtime_config *runtime,
 static const char *more_than_a_name(const struct router_route *route)
 {
     if (route->plans[0].action != PLAN_PROXY)
-        return "answers by itself: there is no request to answer";
+        return "has respond or redirect, which needs an HTTP request";
     if (route->has_methods)
-        return "matches by methods, which are not seen";
+        return "matches by methods, which TLS passthrough cannot see";
     if (route->conditions.header_count > 0)
-        return "matches by headers, which are not seen";
-    return route->conditions.query_count > 0 ? "matches by query, which is not seen"
-                                             : "matches by path, which is not seen";
+        return "matches by headers, which TLS passthrough cannot see";
+    return route->conditions.query_count > 0
+               ? "matches by query, which TLS passthrough cannot see"
+               : "matches by path, which TLS passthrough cannot see";
 }
 
 static bool names_listener(const struct router_route *route,
@@ -180,7 +181,8 @@ void runtime_config_explain_bytes(const struct runtime_config *runtime,
             if (ret_explained->skipped_count == most)
                 return;
             if (listener->tcp != NULL)
-                snprintf(why, sizeof why, "its service takes all that mode tcp brings");
+                snprintf(why, sizeof why,
+                         "a Listener in mode tcp sends all connections to its own Service");
             else
                 why_not_bytes(route, &query, ret_explained->plan, why, sizeof why);
             skip(ret_explained, route, why);

@@ -68,7 +68,7 @@ check "who may not" foreseen '403 forbidden by Policy/partners' /partners -H 'x-
 check "and who passes" foreseen proxy '/partners?key=k1-of-a-long-secret'
 guarded machines /machines 'authorize: {rules: [{certificates: [CN=robot.example]}]}' | apply 1 -q --wait all
 expect 0 "of a certificate it knows nothing" gw 1 explain GET http://demo.example/machines
-says "and says so" 'allows it with his certificate'
+says "and says so" "allows it with the client's certificate"
 expect 0 "it sends a call, if asked to" gw 1 explain GET "$url/partners" -H 'host: demo.example' --send
 says "and tells both" '^result +401 auth_missing' '^sent +401 auth_missing in [0-9]+ ms, request eu-1-'
 expect 0 "with its query" gw 1 explain GET "$url/partners?key=k1-of-a-long-secret" -H 'host: demo.example' --send -o json
@@ -115,7 +115,7 @@ YAML
 expect 0 "a route for people" gw 1 apply -f basic.yaml --wait all
 check "a password lets in" gives 200 /people -u 'carl:open sesame'
 check "another one does not" gives 401 /people -u 'carl:open sesamo'
-check "explain tries none" foreseen 'proxy, if Route/people lets him in, and he may (--send)' /people -H "authorization: Basic $(printf carl:x | base64)"
+check "explain tries none" foreseen 'proxy, if Route/people authenticates the client and it is authorized (--send)' /people -H "authorization: Basic $(printf carl:x | base64)"
 head -c 200000 /dev/zero >large
 url=http://127.0.0.1:$h2
 check "by HTTP/2 with a large body too" gives 200 /people --http2-prior-knowledge -u 'carl:open sesame' --data-binary @large

@@ -244,7 +244,7 @@ check "a change of it too" wait_until 15 closed_is "200 text/html <p>now"
 page "a key" 600
 complains() { grep -qa "$1" "${data[1]}.log"; }
 check "what not everybody may read is not sent" wait_until 15 complains 'closed.html.*not readable by everyone'
-check "nor what was there before" wait_until 15 closed_is "503  this node cannot read the file of this answer"
+check "nor what was there before" wait_until 15 closed_is "503  this node cannot read the file for this response"
 get /moved
 same "redirect" "308 https://www.example/at/moved" "$code $(header location)"
 get /old/api/users?x=1

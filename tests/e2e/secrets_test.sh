@@ -114,7 +114,7 @@ expect 0 "the cluster gets another key" gw 1 cluster keys rotate
 # ---- what cannot be read, or may not ----
 echo nonsense | replace list
 check "a list that is none denies all" wait_until 20 gives 403 /list-file
-check "which is told" logs 'denies all: line 1'
+check "which is told" logs 'denies all addresses: line 1'
 check "a sealed one has outlasted its key" eval 'gives 200 /list-sealed && gives 403 /list-sealed --interface 127.0.0.2'
 expect 8 "and is looked at when it is applied" gw 1 apply -f <(guarded bad "addresses: {denyList: $(form=sealed given list)}")
 node_kill 2 # to which those of node 1 are files like any

@@ -30,7 +30,7 @@ static enum filter_result explain(struct filter_ctx *ctx)
         return check(ctx, ctx->dry_run->client_ip, &ctx->dry_run->by);
     for (uint32_t i = 0; i < ctx->plan->addresses_count; i++)
         dry_run_result_doubt(ctx->dry_run, ctx->plan->addresses[i]->name,
-                             "takes his address (--from)");
+                             "allows the client's address (--from)");
     return FILTER_CONTINUE;
 }
 

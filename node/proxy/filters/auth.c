@@ -350,7 +350,7 @@ static enum reason predict(const struct plan_guard *guard,
         enum reason reason = authenticate(&auth_ctx);
         state_free(auth_ctx.state);
         if (reason == REASON_AUTH_MISSING && guard->auth->cert != NULL)
-            detail = SLICE("as it is without a client certificate");
+            detail = SLICE("assuming no client certificate");
         if (reason != REASON_NONE) {
             observation->by =
                 arena_printf(observation->arena, "%.*s%s%.*s", SLICE_ARG(guard->auth->name),
@@ -359,7 +359,7 @@ static enum reason predict(const struct plan_guard *guard,
         }
         if (auth_ctx.is_asked) {
             dry_run_result_doubt(observation, guard->auth->name,
-                                 "lets him in, and he may (--send)");
+                                 "authenticates the client and it is authorized (--send)");
             return REASON_NONE;
         }
     }
@@ -369,9 +369,10 @@ static enum reason predict(const struct plan_guard *guard,
             continue;
         if (observation->client_ip.size == 0 && goes_by_source(plan)) {
             dry_run_result_doubt(observation, plan->name,
-                                 "allows it from his address (--from)");
+                                 "allows it from the client's address (--from)");
         } else if (goes_by_certificate(plan)) {
-            dry_run_result_doubt(observation, plan->name, "allows it with his certificate");
+            dry_run_result_doubt(observation, plan->name,
+                                 "allows it with the client's certificate");
         } else if (!authorize_allows(plan, &call)) {
             observation->by = plan->name;
             return refusal_by(plan, &call, &query);

@@ -141,12 +141,12 @@ static void what_a_name_gets_is_explained(void **state)
     assert_route(explained.plan, "exact");
     assert_int_equal(explained.skipped_count, 7);
     assert_why("wild", "outranked by exact");
-    assert_why("path", "matches by path, which is not seen");
-    assert_why("root", "matches by path, which is not seen");
-    assert_why("method", "matches by methods, which are not seen");
-    assert_why("header", "matches by headers, which are not seen");
-    assert_why("query", "matches by query, which is not seen");
-    assert_why("answer", "answers by itself: there is no request to answer");
+    assert_why("path", "matches by path, which TLS passthrough cannot see");
+    assert_why("root", "matches by path, which TLS passthrough cannot see");
+    assert_why("method", "matches by methods, which TLS passthrough cannot see");
+    assert_why("header", "matches by headers, which TLS passthrough cannot see");
+    assert_why("query", "matches by query, which TLS passthrough cannot see");
+    assert_why("answer", "has respond or redirect, which needs an HTTP request");
     explain("pass", "b.example");
     assert_route(explained.plan, "wild");
     assert_why("b-there", "not on listener pass");
@@ -170,7 +170,8 @@ static void a_listener_of_mode_tcp_has_no_routes(void **state)
     explain("tcp", "a.example");
     assert_route(explained.plan, "Listener/tcp");
     assert_int_equal(explained.skipped_count, 1);
-    assert_why("b-there", "its service takes all that mode tcp brings");
+    assert_why("b-there",
+               "a Listener in mode tcp sends all connections to its own Service");
 }
 
 int main(void)
