@@ -1,11 +1,11 @@
-/* From where calls may come: addresses sections, compiled. They stack, so each has a say.
- */
+/* Compiles `addresses` sections: allow and deny lists of client addresses. Sections stack,
+ * and a request must pass all of them. */
 #include "model/formats/units.h"
 #include "node/policy/policy.h"
 
 #include <stdlib.h>
 
-/* Its denyList, and how many that names. False: not to be had, which is told. */
+/* Reads the denyList and counts its entries. On failure, warns and returns false. */
 static bool read_list(struct policy_compile *compile,
                       const struct effective_section *section, struct slice *ret_list,
                       size_t *ret_count)

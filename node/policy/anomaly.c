@@ -1,5 +1,5 @@
-/* Whether a route is watched for anomalies, and what befalls who floods it: the anomaly
- * section, compiled into the steps that resilience/traffic/anomaly.h counts in. */
+/* Compiles the `anomaly` section: anomaly detection for a route, and the action against a
+ * client that floods it. Durations become the steps of resilience/traffic/anomaly.h. */
 #include "node/policy/policy.h"
 
 #include "resilience/traffic/anomaly.h"

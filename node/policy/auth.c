@@ -1,4 +1,4 @@
-/* Who calls: the auth section, compiled. */
+/* Compiles the `auth` section: the authentication methods of a route. */
 #include "node/policy/policy.h"
 
 #include "base/buffer.h"
@@ -18,7 +18,7 @@ static struct slice challenge_of(struct arena *arena, const struct auth_policy *
     buffer_init(&text, 0);
     if (auth->jwt != NULL)
         buffer_append_slice(&text, SLICE("Bearer"));
-    if (auth->basic != NULL) { /* a realm without what would end it */
+    if (auth->basic != NULL) { /* drops bytes that would break the quoted realm */
         buffer_printf(&text, "%sBasic realm=\"", text.size > 0 ? ", " : "");
         for (size_t i = 0; i < auth->basic->realm.size; i++) {
             char c = auth->basic->realm.data[i];

@@ -1,9 +1,9 @@
-/* Who may: authorize sections, compiled and asked.
+/* Compiles and evaluates `authorize` sections. Sections stack, and each must allow the
+ * request. Within a section the first matching rule decides. A rule matches if all of its
+ * fields do. A list needs one matching item, but all claims must match.
  *
- * They stack: each has to let a call pass. Of one section the first rule that fits decides.
- * A rule fits where everything that it names does; of a list one has to, of claims all.
- * What cannot be known (an address that a trusted proxy garbled) fits a rule that denies,
- * never one that allows. Lists are short, so they are walked.
+ * An unknown address, such as one that a trusted proxy garbled, matches deny rules and
+ * never allow rules. Lists are short, so they are searched linearly.
  *
  * The upstream's reading of a path is unknown, so a path has to be allowed in every
  * reading. The paths of the rules are read in the same way. */
@@ -108,7 +108,7 @@ static enum result compile_authorize(struct policy_compile *compile,
 const struct policy_type policy_authorize = {.name = "authorize",
                                              .compile = compile_authorize};
 
-/* ---- asked ---- */
+/* ---- evaluation ---- */
 
 static bool has(const struct texts *texts, struct slice text)
 {
@@ -214,7 +214,7 @@ static bool has_method(const struct authorize_rule_plan *rule, struct slice meth
     return rule->methods.count == 0;
 }
 
-/* In all but its paths and methods. */
+/* Whether the rule matches, apart from its paths and methods. */
 static bool fits(const struct authorize_rule_plan *rule, const struct authorize_call *call,
                  const struct cidr *address)
 {

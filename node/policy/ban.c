@@ -1,5 +1,5 @@
-/* When a client has failed so often that he is shut out: ban sections, compiled. They
- * stack, and each is counted together wherever its Policy is named. */
+/* Compiles `ban` sections: how many failed requests get a client banned. Sections stack.
+ * All routes that name a Policy share its counts. */
 #include "node/policy/policy.h"
 
 #include "base/hash.h"

@@ -1,4 +1,5 @@
-/* The last one to let go frees it, on whatever thread: some hundred kilobytes at most. */
+/* The thread that drops the last reference frees the set, a few hundred kilobytes at
+ * most. */
 #include "node/policy/ban_set.h"
 
 #include <stdlib.h>

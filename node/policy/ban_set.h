@@ -1,5 +1,6 @@
-/* Who is shut out just now, by the cluster or by this node: a set that never changes.
- * Control makes a new one with every change and hands it to the workers. */
+/* An immutable, reference-counted set of the clients that the cluster or this node has
+ * banned. The control thread builds a new set on every change and passes it to the
+ * workers. */
 #ifndef GW_NODE_POLICY_BAN_SET_H
 #define GW_NODE_POLICY_BAN_SET_H
 
@@ -13,14 +14,15 @@ struct banned {
     const struct cidr_set *set;
     const struct cidr *clients; /* of the set, as they were given */
     size_t count;
-    struct banned *throttled; /* shared: who gets 429 instead; NULL: nobody */
+    struct banned *throttled; /* a reference; clients that get 429 instead; NULL: none */
 };
 
-/* With one reference: `more`, NULL: nobody, and these. NULL: out of memory. */
+/* Returns one reference to the union of `more`, which may be NULL, and `clients`. NULL: out
+ * of memory. */
 struct banned *banned_new(const struct banned *more, const struct cidr *clients,
                           size_t count);
 struct banned *banned_ref(struct banned *banned);
-/* NULL is fine. */
+/* Accepts NULL. */
 void banned_unref(struct banned *banned);
 
 #endif

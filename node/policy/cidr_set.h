@@ -15,7 +15,7 @@ struct cidr_range { /* closed */
 };
 
 struct cidr_set {
-    const struct cidr_range *ranges; /* sorted, apart; IPv4 as ::ffff:a.b.c.d */
+    const struct cidr_range *ranges; /* sorted, disjoint; IPv4 as ::ffff:a.b.c.d */
     uint32_t count;
 };
 

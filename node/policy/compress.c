@@ -1,4 +1,4 @@
-/* Compression of answers: which media types, from which size on, how hard. */
+/* Compiles the `compress` section: media types, minimum size and compression level. */
 #include "node/policy/policy.h"
 
 #include "http/fields.h"

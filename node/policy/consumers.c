@@ -1,9 +1,8 @@
-/* A hash table of places, at most half of them taken. Nobody from outside puts anything in,
- * so its hash needs no secret.
+/* An open-addressing hash table, at most half full. Only the configuration inserts entries,
+ * so the hash needs no secret.
  *
- * Of an API key the SHA-256 is looked up: how long that takes can tell something about the
- * hash of what was sent, never about a key that would have it. What is found is compared in
- * constant time all the same. */
+ * API keys are looked up by their SHA-256. Lookup time can reveal something about that
+ * hash, but not about a key that has it. Entries are compared in constant time anyway. */
 #include "node/policy/consumers.h"
 
 #include "base/hash.h"

@@ -1,7 +1,7 @@
-/* The register of Consumers: who is known by which credential.
+/* The index from credentials to Consumers. It is compiled from the catalog into the runtime
+ * config's arena and is read-only. Any thread.
  *
- * Compiled from the catalog, in the snapshot's arena; read-only, any thread. A credential
- * that two Consumers name is nobody's: whoever comes with it is refused. */
+ * A credential that two Consumers share is rejected. */
 #ifndef GW_NODE_POLICY_CONSUMERS_H
 #define GW_NODE_POLICY_CONSUMERS_H
 
@@ -22,36 +22,36 @@ struct consumer_rate {
 
 struct consumer {
     struct slice name;
-    const struct consumer_rate *rate; /* NULL: as anybody */
+    const struct consumer_rate *rate; /* NULL: no limits of its own */
     const struct slice *groups;
     uint32_t group_count;
     struct slice group_list; /* "a,b" */
-    bool is_disabled;        /* whoever comes with a credential of his is refused */
-    uint8_t own_tier;        /* 1 + his importance instead of the Route's; 0: none */
+    bool is_disabled;        /* its credentials are rejected */
+    uint8_t own_tier;        /* 1 + its importance, which replaces the Route's; 0: none */
 };
 
 enum credential_kind {
     CREDENTIAL_API_KEY,
     CREDENTIAL_USER,
     CREDENTIAL_SUBJECT,
-    /* Of certificates, apart: a name that looks like a subject is none. */
+    /* Separate kinds, so that a SAN that looks like a subject does not match one. */
     CREDENTIAL_CERT_SUBJECT,
     CREDENTIAL_CERT_DNS,
     CREDENTIAL_CERT_URI
 };
 
 struct credential {
-    struct slice text; /* of an API key its SHA-256, of a token "issuer|sub"; data NULL: a
-                          free place */
-    uint8_t kind;      /* enum credential_kind */
+    struct slice
+        text;     /* SHA-256 of an API key, "issuer|sub" of a token; data NULL: free slot */
+    uint8_t kind; /* enum credential_kind */
     bool is_ambiguous; /* another Consumer has it too */
     const struct consumer *consumer;
     struct slice password_hash; /* of a user */
-    uint64_t from_ms, until_ms; /* wall time; from_ms is in it, until_ms is not */
+    uint64_t from_ms, until_ms; /* wall time; from_ms inclusive, until_ms exclusive */
 };
 
 struct consumers {
-    struct credential *places;     /* by hash, the next ones where that is taken */
+    struct credential *places;     /* hash table with linear probing */
     uint32_t capacity;             /* power of two */
     bool has_tiers;                /* some Consumer sets its own importance */
     struct slice *password_hashes; /* of all users */
@@ -59,13 +59,13 @@ struct consumers {
     uint64_t decoy_seed; /* derived from the hashes, so clients cannot know it */
 };
 
-/* `alone_ms`: how long there has been no quorum; whose `failClosedAfter` that passes is as
- * if disabled. `warn` may be NULL. NULL: out of memory. */
+/* `alone_ms` is how long the node has had no quorum. A Consumer is disabled once that
+ * reaches its `failClosedAfter`. `warn` may be NULL. NULL: out of memory. */
 struct consumers *consumers_build(struct arena *arena, const struct catalog *catalog,
                                   uint64_t alone_ms,
                                   void (*warn)(void *context, const char *text),
                                   void *context);
-/* The credential that is good at this time. NULL: there is none. */
+/* Returns the credential that is valid at `wall_ms`, or NULL. */
 const struct credential *consumers_find(const struct consumers *consumers,
                                         enum credential_kind kind, struct slice text,
                                         uint64_t wall_ms);

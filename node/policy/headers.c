@@ -1,9 +1,8 @@
-/* Changes to headers, in the order of the stack; within one section: remove,
- * then set, then add, so that a section can replace every value of a name.
+/* Compiles `headers` sections in stack order. Within a section the order is remove, set,
+ * add, so that it can replace every value of a name.
  *
- * Names that frame a message or end at this hop are refused: changing them
- * would let a configuration smuggle. So is Host in requests, which rewrite.host
- * is for. */
+ * Changes to framing and hop-by-hop headers are rejected, because they would allow request
+ * smuggling. So is Host in requests, which rewrite.host sets. */
 #include "node/policy/policy.h"
 
 #include "http/fields.h"

@@ -1,5 +1,6 @@
-/* Whether a request that waits is asked a second time elsewhere, and how often that may
- * be. Without a hedge section: never. Which methods: those of `retry`. */
+/* Compiles the `hedge` section: when a slow request is also sent to another endpoint, and
+ * how often. Without the section there is no hedging. It applies to the methods of
+ * `retry`. */
 #include "node/policy/policy.h"
 
 static enum result compile_hedge(struct policy_compile *compile,

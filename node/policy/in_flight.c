@@ -1,10 +1,10 @@
-/* How many calls of a caller may be under way: inFlight sections, compiled. They stack, and
- * each is counted together wherever its Policy is named, as rate limits are. */
+/* Compiles `inFlight` sections: limits on a client's concurrent requests. Sections stack.
+ * As with rate limits, all routes that name a Policy share its counts. */
 #include "node/policy/policy.h"
 
 #include "base/hash.h"
 
-#define IPV6_PREFIX 64u /* one client */
+#define IPV6_PREFIX 64u /* this prefix counts as one client */
 
 static enum result compile_in_flight(struct policy_compile *compile,
                                      const struct effective *effective,

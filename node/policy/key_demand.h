@@ -1,9 +1,7 @@
-/* What workers and the control thread tell each other about signing keys that a fetched
- * JWKS lacks.
- *
- * A token with an unknown key id may be forged, or signed with a key that was just rotated
- * in. It is always rejected, but counts towards a ban only after a later fetch has shown
- * that the issuer does not have that key either. Starts as zeros. */
+/* State that workers and the control thread share about signing keys that a fetched JWKS
+ * lacks. A token with an unknown key id may be forged, or signed with a key that was just
+ * rotated in. It is always rejected, but counts towards a ban only after a later fetch has
+ * shown that the issuer does not have that key either. Starts as zeros. */
 #ifndef GW_NODE_POLICY_KEY_DEMAND_H
 #define GW_NODE_POLICY_KEY_DEMAND_H
 
@@ -16,7 +14,7 @@
 struct key_demand {
     atomic_bool is_wanted;  /* a token named an unknown key since the last fetch began */
     atomic_bool is_failing; /* the last fetch failed */
-    /* Hashes of key ids. Of two that share a place, the later one stays. */
+    /* Hashes of key ids. On a collision the later one replaces the earlier. */
     _Atomic uint64_t seen[KEY_DEMAND_IDS], absent[KEY_DEMAND_IDS];
     uint64_t asked[KEY_DEMAND_IDS]; /* `seen` when the current fetch began */
 };

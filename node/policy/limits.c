@@ -1,4 +1,4 @@
-/* Bounds of a call: its whole time, its silence, its body; and how much it matters. */
+/* Compiles a request's timeouts, body size limit and importance. */
 #include "node/policy/policy.h"
 
 static const uint8_t tiers[POLICY_TIERS] = {

@@ -1,4 +1,4 @@
-/* The list of policies: the only place that knows them all. */
+/* The list of policy compilers, and helpers that they share. */
 #include "node/policy/policy.h"
 
 bool policy_is_repeated(const struct effective_stack *stack, size_t at)

@@ -1,10 +1,9 @@
-/* Policies: what happens to a call on its way, compiled from the sections that
- * hold for a route on a listener (model/catalog/effective.h).
+/* Compiled policies. Each compiler listed in policies.c turns the sections that apply to a
+ * route on a listener (model/catalog/effective.h) into its part of a policy_set. The plan
+ * carries the result, and the proxy (mostly node/proxy/filters) enforces it.
  *
- * Each policy is one file and one line in policies.c. So far every policy is
- * settled when the snapshot is compiled: it fills its part of a policy_set,
- * which the plan carries and the proxy acts on. Pool thread; errors name the
- * policy's section. */
+ * Compilers run on the thread pool, and their errors name the section. The results live in
+ * the runtime config's arena; any thread may read them. */
 #ifndef GW_NODE_POLICY_POLICY_H
 #define GW_NODE_POLICY_POLICY_H
 
@@ -20,7 +19,7 @@
 #include "node/policy/principal.h"
 #include "node/policy/template.h"
 
-/* Of a header: remove (value NULL), add, or else set. In order. */
+/* One header change: remove (value NULL), add or set. Changes apply in order. */
 struct header_change {
     struct slice name; /* lower case */
     const struct template *value;
@@ -42,12 +41,12 @@ struct retry_plan {
     bool tries_all_endpoints; /* `max` is not set, and does not limit failed connects */
     bool resends_hung;        /* see node/proxy/balancer/hang.h */
     bool is_backoff_set;
-    bool grpc_unavailable;    /* not bound by methods: all calls of gRPC are POST */
+    bool grpc_unavailable;    /* ignores `methods`: every gRPC request is a POST */
     uint64_t status_bits[10]; /* every status to retry, by bit: retry_plan_has_status */
-    uint16_t statuses[16];    /* the same for the first 16, but those of status_5xx */
+    uint16_t statuses[16];    /* the first 16 as a list, except those of status_5xx */
     uint8_t status_count;
     bool status_5xx;
-    uint32_t methods; /* bits of enum http_method; do not bind connect failures */
+    uint32_t methods; /* bits of enum http_method; connect failures ignore them */
     const struct slice *other_methods; /* by name, as WebDAV's */
     uint32_t other_method_count;
     uint32_t backoff_ms, backoff_max_ms;
@@ -91,12 +90,12 @@ bool compress_has_type(const struct compress_plan *compress, struct slice conten
  * is not allowed. */
 struct slice cors_allowed(const struct cors_plan *cors, struct slice origin);
 
-/* One rateLimit section; counted in a struct usage_table under `id` and the caller's key.
- */
+/* One rateLimit section, counted in a struct usage_table under `id` and the client's
+ * key. */
 struct rate_limit_plan {
     struct slice name;      /* "Policy/fair" or "Route/hello" */
     uint64_t id;            /* of the name */
-    struct rate_rule rule;  /* of the node */
+    struct rate_rule rule;  /* per node */
     uint64_t count, per_ms; /* of the rate, as configured: RateLimit-Limit */
     uint64_t cost;
     uint64_t revision;    /* of the last change to its resource */
@@ -109,9 +108,10 @@ struct rate_limit_plan {
     struct slice header; /* with KEY_HEADER */
 };
 
-/* Under which a caller is counted, who is known `by` his address, name, header or route.
- * With `quotas`, which knows the node's region, it is the key that owners use; with NULL,
- * that of the usage table. Any thread. */
+/* Returns the key that a client is counted under. `by` selects what `downstream` is: an
+ * address, Consumer name, header value or route. With `quotas`, which has the node's
+ * region, this is the key that owners use; with NULL, that of the usage table. Any
+ * thread. */
 uint64_t rate_limit_key(const struct rate_limit_plan *limit, enum limit_key by,
                         struct slice downstream, const struct quota_table *quotas);
 
@@ -121,8 +121,8 @@ struct usage_rule rate_limit_usage_rule(const struct rate_limit_plan *limit,
 
 /* One inFlight section; counted in a struct in_flight_table. */
 struct in_flight_plan {
-    struct rate_limit_plan who; /* of it: name, id, key, header, ipv6_prefix */
-    uint32_t most;              /* on the node */
+    struct rate_limit_plan who; /* only name, id, key, header and ipv6_prefix are set */
+    uint32_t most;              /* per node */
 };
 
 struct api_key_plan {
@@ -137,11 +137,10 @@ struct texts {
 
 struct key_demand;
 
-/* A Jwks: whose tokens are believed. One for all Policies that name it. */
+/* The trusted issuer and keys of a Jwks, shared by all Policies that name it. */
 struct key_set {
     struct slice name;
-    struct jwks
-        *jwks; /* the snapshot's reference; NULL: there are none, and no token is good */
+    struct jwks *jwks; /* a reference; NULL: no keys, so all tokens are rejected */
     struct slice issuer;
     uint32_t algorithms; /* bits of enum jwt_algorithm */
     uint64_t leeway_ms;
@@ -165,8 +164,8 @@ struct jwt_plan {
 
 struct forward_plan {
     struct slice service, path;
-    uint32_t timeout_ms, cache_ms; /* cache_ms 0: asked every time */
-    bool allows_failure;           /* without an answer the call passes */
+    uint32_t timeout_ms, cache_ms; /* cache_ms 0: no caching */
+    bool allows_failure;           /* the request is allowed if the auth service fails */
     bool relays;                   /* denials and cookies go to the client */
     bool takes_authorization;      /* `take` names that header */
     int host;                      /* enum forward_host; -1: depends on the Service */
@@ -174,39 +173,39 @@ struct forward_plan {
 };
 
 struct cert_plan {
-    uint8_t names; /* enum cert_consumer: what of it names the Consumer */
+    uint8_t names; /* enum cert_consumer: the field that identifies the Consumer */
 };
 
-/* The auth section: who calls. Asked by node/proxy/filters/auth.c. */
+/* The compiled `auth` section, enforced by node/proxy/filters/auth.c. */
 struct auth_plan {
     struct slice name; /* "Policy/partners" */
     const struct consumers *consumers;
-    bool needs_all;   /* of the ways below, not just any */
-    bool is_optional; /* who shows nothing may pass */
+    bool needs_all;   /* all methods below must succeed, not just one */
+    bool is_optional; /* a request without credentials is allowed */
 
-    uint8_t count;                      /* of the ways */
-    const struct api_key_plan *api_key; /* NULL: not asked for */
+    uint8_t count;                      /* of enabled methods */
+    const struct api_key_plan *api_key; /* NULL: not enabled */
     const struct jwt_plan *jwt;         /* the same */
     const struct cert_plan *cert;       /* the same */
-    bool asks_password;                 /* by basic */
-    const struct forward_plan *forward; /* NULL: not asked for */
+    bool asks_password;                 /* basic authentication is enabled */
+    const struct forward_plan *forward; /* NULL: not enabled */
     struct slice challenge;             /* WWW-Authenticate */
 };
 
-/* Fits where everything does that is given. */
+/* A rule matches if all of its non-empty fields do. */
 struct authorize_rule_plan {
     bool allows;
     struct texts methods, consumers, groups, scopes, certificates;
     struct texts paths;        /* in normal form */
-    const struct pair *claims; /* all have to say so */
+    const struct pair *claims; /* all must match */
     uint32_t claim_count;
     const struct cidr *sources;
     uint32_t source_count;
 };
-/* One authorize section: who may. */
+/* One compiled `authorize` section. */
 struct authorize_plan {
     struct slice name; /* "Policy/partners" */
-    bool allows;       /* where no rule fits */
+    bool allows;       /* the default, if no rule matches */
     bool is_dry_run;
     bool has_paths;
     unsigned path_steps; /* that can change a path of its rules (http/path_reading.h) */
@@ -217,9 +216,9 @@ struct authorize_plan {
 struct authorize_call {
     struct slice method, path; /* path normalised */
     struct slice client_ip;
-    struct slice subject; /* of his certificate; empty: none */
+    struct slice subject; /* of the client certificate; empty: none */
     const struct principal *principal;
-    struct arena *arena; /* for what has to be put together */
+    struct arena *arena; /* for temporary strings */
 };
 /* True if the section allows the request in every reading of its path. */
 bool authorize_allows(const struct authorize_plan *plan, const struct authorize_call *call);
@@ -230,23 +229,24 @@ bool authorize_is_ambiguous(const struct authorize_plan *plan,
 bool authorize_paths_agree(const struct authorize_plan *plan, struct slice a,
                            struct slice b, struct arena *arena);
 
-/* One addresses section: from where calls may come. Who is allowed may, whatever else it
- * says; where somebody is allowed, nobody else is. */
+/* One compiled `addresses` section. `allow` overrides `deny`. If `allow` is not empty, all
+ * other addresses are denied. */
 struct addresses_plan {
     struct slice name; /* "Policy/partners" */
     const struct cidr_set *allow, *deny;
-    bool denies_all; /* its denyList cannot be read: anybody might be on it */
+    bool denies_all; /* its denyList cannot be read, so it fails closed */
 };
-/* One of them says that who is there may call. */
+/* Whether the `allow` list of any section has the address. */
 bool addresses_allow(const struct addresses_plan *const *plans, uint32_t count,
                      struct slice client_ip);
-/* The first that refuses, NULL: none. An address that is none is nobody's. */
+/* Returns the first section that denies the address, or NULL. An invalid address is in no
+ * list. */
 const struct addresses_plan *addresses_refuse(const struct addresses_plan *const *plans,
                                               uint32_t count, struct slice client_ip);
 
 struct anomaly_plan {
     uint32_t warm_up; /* steps */
-    uint64_t least;   /* requests of a client in a step, that may be strange */
+    uint64_t least;   /* fewest requests per client and step that can be an anomaly */
     enum anomaly_action action;
     uint64_t for_ms;
 };
@@ -279,37 +279,38 @@ struct policy_set {
     uint32_t rate_limit_count;
     const struct in_flight_plan *in_flight;
     uint32_t in_flight_count;
-    const struct auth_plan *auth; /* NULL: anybody */
+    const struct auth_plan *auth; /* NULL: no authentication */
     const struct authorize_plan *authorize;
     uint32_t authorize_count;
     const struct addresses_plan *const *addresses;
     uint32_t addresses_count;
-    const struct anomaly_plan *anomaly; /* NULL: it is not watched */
+    const struct anomaly_plan *anomaly; /* NULL: no anomaly detection */
     const struct ban_plan *bans;
     uint32_t ban_count;
-    uint32_t log_sample;   /* in 1/10,000; GW_ABSENT_SHARE: as the Cluster says */
+    uint32_t log_sample;   /* in 1/10,000; GW_ABSENT_SHARE: the Cluster's setting */
     uint32_t trace_sample; /* the same */
 };
 
-/* Names that matter to calls of other routes, too. */
+/* Names that a policy reports because they also affect other routes. */
 enum policy_note {
-    NOTE_IDENTITY_HEADER, /* who calls, as we say it: nobody else may */
-    NOTE_SECRET_HEADER,   /* not for the log */
+    NOTE_IDENTITY_HEADER, /* only the gateway may set it */
+    NOTE_SECRET_HEADER,   /* redacted in the access log */
     NOTE_SECRET_QUERY,
-    NOTE_SHARED_RATE /* nodes have to agree on it */
+    NOTE_SHARED_RATE /* a rate limit counted across nodes */
 };
 
 struct policy_compile {
     struct arena *arena; /* owns what the set points at */
-    /* A field that cannot be honoured; may be NULL. */
+    /* Reports a setting that cannot take effect. May be NULL. */
     void (*warn)(void *context, const char *text);
     void *context;
-    /* False: out of memory. May be NULL. `name` stays. */
+    /* May be NULL. `name` must live as long as the arena. False: out of memory. */
     bool (*note)(void *context, enum policy_note note, struct slice name);
-    const struct consumers *consumers; /* NULL: nothing asks for them */
+    const struct consumers *consumers; /* NULL if no policy needs them */
     const struct key_set *key_sets;    /* by name */
     uint32_t key_set_count;
-    /* addresses sections that other routes have too, by name: they may be long. Or NULL. */
+    /* A cache of compiled `addresses` sections by name, because their lists can be long.
+     * May be NULL. */
     struct table *addresses;
     /* Content that is sealed or a file, valid until the next call. May be NULL. */
     enum result (*open)(void *context, const struct resource *resource, const char *path,
@@ -336,23 +337,23 @@ struct policy_type {
 
 extern const struct policy_type *const policy_list[]; /* ends with NULL */
 
-/* All of them; *ret_set is filled anew. */
+/* Runs all policy compilers. Overwrites *ret_set. */
 enum result policies_compile(struct policy_compile *compile,
                              const struct effective *effective, struct policy_set *ret_set,
                              struct error *err);
 /* False: out of memory. */
 bool texts_copy(struct arena *arena, const struct slice *items, size_t count,
                 struct texts *ret_texts);
-/* Of a stack, whether the section stands before `at` too: a Policy that reaches a route
- * twice counts once. */
+/* Whether the section at `at` also occurs earlier in the stack. A Policy that reaches a
+ * route twice counts once. */
 bool policy_is_repeated(const struct effective_stack *stack, size_t at);
-/* Who is counted, "Policy/fair": a change of the numbers keeps the counts. */
+/* Returns the name that a section's counts are kept under, such as "Policy/fair". Editing
+ * its limits therefore keeps the counts. */
 struct slice policy_section_name(struct arena *arena,
                                  const struct effective_section *section);
 /* `burst` GW_ABSENT_NUMBER: the rate's count. */
 struct rate_rule rate_rule_of(const struct rate *rate, int64_t burst);
-/* What nodes share, they fill slightly slower than the rate says: clocks are not the same.
- */
+/* Returns a slightly slower rule for a limit that nodes share, to allow for clock drift. */
 struct rate_rule rate_rule_shared(const struct rate_rule *rule);
 /* Framing and hop-by-hop headers, and Host in requests, which the gateway writes
  * itself: no change may touch them. */
@@ -361,7 +362,7 @@ bool headers_is_reserved(struct slice name, bool is_request);
 enum result headers_compile_pair(struct policy_compile *compile, const struct pair *pair,
                                  bool is_request, struct header_change *ret_change,
                                  struct error *err);
-/* Milliseconds for 32 bits: what is longer is as good as for ever. */
+/* Clamps milliseconds to 32 bits, about 49 days. */
 static inline uint32_t policy_ms(uint64_t ms)
 {
     return ms > UINT32_MAX ? UINT32_MAX : (uint32_t)ms;
@@ -371,7 +372,7 @@ extern const struct policy_type policy_addresses, policy_auth, policy_authorize,
     policy_compress, policy_cors, policy_headers, policy_hedge, policy_in_flight,
     policy_limits, policy_rate_limit, policy_retry, policy_sample, policy_anomaly;
 
-/* Of an importance: 0 is shed first. */
+/* Maps an importance to its tier. Tier 0 is shed first. */
 uint8_t policy_tier(int importance);
 
 #endif

@@ -1,4 +1,5 @@
-/* Who calls, as his credentials say: what policies, the log and the upstream go by. */
+/* The authenticated identity of a client, as used by policies, the access log and the
+ * upstream. It belongs to one request and borrows its contents. */
 #ifndef GW_NODE_POLICY_PRINCIPAL_H
 #define GW_NODE_POLICY_PRINCIPAL_H
 
@@ -6,13 +7,15 @@
 #include "pki/jwt.h"
 
 struct principal {
-    /* The Consumer's name, else jwt:SUB, else the certificate's subject; empty: nobody. */
+    /* The Consumer's name, else jwt:SUB, else the certificate's subject; empty:
+     * anonymous. */
     struct slice consumer;
     const struct consumer *known; /* NULL: no Consumer */
-    const struct jwt *jwt;        /* his token, verified; NULL: none */
+    const struct jwt *jwt;        /* the verified token; NULL: none */
 };
 
-/* Of his token: `scope`, words in a text (RFC 8693), or `scp`, a text or a list. */
+/* Whether the token has the scope in `scope`, a space-separated string (RFC 8693), or in
+ * `scp`, a string or a list. */
 bool principal_has_scope(const struct principal *principal, struct slice scope,
                          struct arena *arena);
 

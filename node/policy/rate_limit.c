@@ -1,9 +1,6 @@
-/* How often a route may be called: rateLimit sections, compiled.
- *
- * Limits stack, and what is counted together is the section: a Policy that several routes
- * name has one count for all of them. A Policy that reaches a route twice (by the Cluster's
- * defaults and by the route's list) counts once. The limit is the node's, whichever worker
- * a call comes to.
+/* Compiles `rateLimit` sections. Sections stack. All routes that name a Policy share its
+ * counts, and a Policy that reaches a route twice (by the Cluster's defaults and by the
+ * route's list) counts once. All workers of a node share the limit.
  *
  * Usage is counted in the usage table (usage_table.h), under a key that depends only on the
  * section's name and the client. So no edit of a limit's numbers resets it. */
@@ -14,8 +11,7 @@
 #include <arpa/inet.h>
 #include <string.h>
 
-#define KIND_SHIFT \
-    32u /* two bits of a key that all tables keep, and none finds a place by */
+#define KIND_SHIFT 32u /* two key bits that all tables store and none uses as an index */
 
 #define DURABLE_MS 3600000u /* usage of a window this long is checkpointed */
 
@@ -27,7 +23,7 @@ static uint64_t digest(const struct rate_limit_plan *limit, struct slice text)
     return limit->has_stable_keys ? hash_stable_seeded(text, limit->id) : hash_keyed(text);
 }
 
-/* IPv6 by prefix: one client has as many addresses as it likes. */
+/* IPv6 clients are counted by prefix, because one client can use many addresses. */
 static uint64_t address_key(const struct rate_limit_plan *limit, struct slice ip)
 {
     unsigned ipv6_prefix = limit->ipv6_prefix;
@@ -44,8 +40,7 @@ static uint64_t address_key(const struct rate_limit_plan *limit, struct slice ip
     return digest(limit, slice_of((const char *)bytes, sizeof bytes));
 }
 
-/* What the caller is known by stands in the key as it is: no header value, however it is
- * chosen, comes to be an address. */
+/* The key holds `by` unhashed, so that no header value can collide with an address. */
 uint64_t rate_limit_key(const struct rate_limit_plan *limit, enum limit_key by,
                         struct slice downstream, const struct quota_table *quotas)
 {

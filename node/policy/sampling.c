@@ -1,5 +1,5 @@
-/* How many of a route's requests get a line in the access log, and how many are traced,
- * where a policy says other than the Cluster. */
+/* Compiles a route's own sampling rates for the access log and for traces, which override
+ * the Cluster's. */
 #include "node/policy/policy.h"
 
 static enum result compile_sample(struct policy_compile *compile,

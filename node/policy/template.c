@@ -1,7 +1,5 @@
-/* Parses templates into parts, and writes them.
- *
- * Writing asks for every value once and copies into one piece that grows in the
- * arena; values are few and short. */
+/* Parses templates into parts, and expands them. Expansion looks up each value once and
+ * appends it to a buffer that grows in the arena; values are few and short. */
 #include "node/policy/template.h"
 
 #include "base/buffer.h"

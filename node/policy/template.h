@@ -1,8 +1,6 @@
-/* Templates: texts with ${variables} of the request, compiled once.
- *
- * $${ is a literal ${.
- * Parsed when a snapshot is compiled, written per request with values that the
- * caller looks up. Plain data in the snapshot's arena. */
+/* Templates: texts with ${variables} of the request, compiled once.  $${ is a literal ${.
+ * Parsed when a runtime config is compiled, written per request with values that the caller
+ * looks up. Plain data in the runtime config's arena. */
 #ifndef GW_NODE_POLICY_TEMPLATE_H
 #define GW_NODE_POLICY_TEMPLATE_H
 
@@ -55,14 +53,14 @@ struct template
 /* Copies what it needs into the arena. GW_INVALID for an unknown variable. */
 enum result template_compile(struct arena *arena, struct slice text,
                              const struct template **ret_template, struct error *err);
-/* From parts made by hand. NULL: out of memory. */
+/* Builds a template from a copy of `parts`. NULL: out of memory. */
 const struct template *template_of_parts(struct arena *arena,
                                          const struct template_part *parts, uint32_t count);
 
-/* The value of a part that is no literal; borrowed until the next call. */
+/* Returns the value of a variable part, borrowed until the next call. */
 typedef struct slice (*template_value_fn)(void *context, const struct template_part *part);
-/* A template of one literal is returned as it is; else one piece of `arena`.
- * data NULL: out of memory. */
+/* Expands the template into `arena`. A single literal is returned without a copy. The data
+ * is NULL when out of memory. */
 struct slice template_write(const struct template *template, template_value_fn value,
                             void *context, struct arena *arena);
 

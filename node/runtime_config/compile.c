@@ -1,9 +1,7 @@
-/* Compiles a catalog into a snapshot: runs the steps in the compile_*.c files, and compiles
- * the Cluster's settings.
- *
- * Everything goes into one arena, so that a snapshot is freed at once. An object that
- * cannot be compiled ends the compile with an error that names it. A setting that is stored
- * but has no effect gets a warning. */
+/* Compiles a catalog into a runtime config: runs the steps in the compile_*.c files, and
+ * compiles the Cluster's settings.  Everything goes into one arena, so that a runtime
+ * config is freed at once. An object that cannot be compiled ends the compile with an error
+ * that names it. A setting that is stored but has no effect gets a warning. */
 #include "node/runtime_config/runtime_config_internal.h"
 
 #include <stdarg.h>
@@ -71,7 +69,8 @@ enum result compile_slot(struct compile *compile, struct slice key,
     return GW_OK;
 }
 
-/* Those of a kind, "query.token" without its kind; of all names when that is empty. */
+/* Copies the names that start with `kind`, without that prefix: "query.token" becomes
+ * "token". An empty `kind` copies all names. */
 static bool compile_names(struct arena *arena, const struct slice *names, size_t count,
                           struct slice kind, struct access_names *ret_names)
 {

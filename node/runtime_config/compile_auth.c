@@ -1,6 +1,6 @@
-/* Compiles who may call a route, and what that means for all the others: a header that says
- * who calls is the gateway's to write, so a client may not bring it on any route, also
- * where nobody is asked. */
+/* Compiles authentication and authorization: Consumers, JWT key sets and each route's
+ * checks. Only the gateway may write an identity header, so the client's own is removed on
+ * every route, even on routes without authentication. */
 #include "node/runtime_config/runtime_config_internal.h"
 
 static void warn_consumers(void *context, const char *text)
@@ -85,7 +85,7 @@ enum result compile_key_sets(struct compile *compile, struct error *err)
     return GW_OK;
 }
 
-/* Few, and found again by every route that has the Policy. */
+/* The list is short, and every route that has the Policy adds the same names. */
 static bool add_name(struct arena *arena, struct access_names *names, struct slice name)
 {
     for (uint32_t i = 0; i < names->count; i++)

@@ -1,7 +1,6 @@
-/* The endpoints of a Service with those that DNS gave, as though all were configured.
- *
- * What is found twice, or configured as well, stands there once: the first counts,
- * since its key "service/address:port" is what counts and health go by. */
+/* Merges a Service's configured endpoints with those discovered by DNS. Only the first
+ * occurrence of an address is kept, because counters and health state use the key
+ * "service/address:port". */
 #include "node/runtime_config/runtime_config_internal.h"
 
 static bool put(const struct compile *compile, struct table *seen,

@@ -1,10 +1,9 @@
-/* What health goes by: the rules of a Service's breaker, and how its endpoints are checked.
- *
- * Most Services say nothing of either, so one that is watched like the one before it shares
- * its numbers: a hundred thousand of them cost a pointer each. */
+/* Compiles a Service's circuit breaker rules and health check settings. Most Services use
+ * the defaults, so a Service shares the previous one's settings if they are equal. Each
+ * then costs one pointer. */
 #include "node/runtime_config/runtime_config_internal.h"
 
-#define REQUEST_MS 15000 /* where the Cluster gives requests all the time they want */
+#define REQUEST_MS 15000 /* used if the Cluster's timeout is unlimited or too long */
 
 /* Field numbers in model/kinds/kind_service_health.c. */
 #define HEALTH_FIELD_INTERVAL 7
@@ -12,7 +11,7 @@
 
 static enum health_type type_of(const struct service_spec *spec)
 {
-    /* Where calls go by TLS, a plain check could only fail. */
+    /* A plain-text check of a TLS upstream would always fail. */
     if (spec->health.type == HEALTH_HTTP && spec->tls != NULL && spec->health.port == 0)
         return HEALTH_HTTPS;
     if (spec->health.type != HEALTH_AUTO)

@@ -21,7 +21,7 @@ static bool runs_here(struct compile *compile, const struct listener_spec *spec)
     return false;
 }
 
-/* One whose TLS cannot be made fails alone. */
+/* A TLS error disables only this Listener. */
 static void compile_serve(struct compile *compile, const struct resource *resource,
                           struct runtime_config_listener *listener)
 {

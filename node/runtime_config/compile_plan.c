@@ -1,6 +1,5 @@
-/* Compiles what a route does: services and splits, rewrites, redirects, fixed
- * responses, what it does when it is closed or its service is gone. What its policies add
- * comes in compile_route.c. */
+/* Compiles a route's action: services and splits, rewrites, redirects, fixed responses,
+ * maintenance, fallback and mirror. compile_route.c adds its policies. */
 #include "node/runtime_config/runtime_config_internal.h"
 
 #include "http/fields.h"
@@ -177,7 +176,7 @@ static enum result plan_redirect(struct compile *compile, const struct redirect_
         parts[count++].variable = TEMPLATE_PORT;
     if (path == NULL)
         parts[count++].variable = TEMPLATE_PATH;
-    else if (spec->path.data[0] != '/') /* or a variable would go on with the host */
+    else if (spec->path.data[0] != '/') /* keeps a variable from extending the host */
         parts[count++].text = SLICE("/");
     for (size_t i = 0; i < path_parts; i++)
         parts[count++] = path->parts[i];
@@ -192,8 +191,8 @@ static enum result plan_redirect(struct compile *compile, const struct redirect_
                : GW_OK;
 }
 
-/* Without what it was to say the answer is none: an error keeps its status, and what would
- * pass for the content is 503. */
+/* If the file cannot be read, an error status is kept and any other status becomes 503, so
+ * that the error text is not mistaken for the content. */
 static enum result respond_from_file(struct compile *compile, struct slice path,
                                      struct plan *plan)
 {
@@ -332,7 +331,7 @@ static enum result plan_mirror(struct compile *compile, const struct mirror_spec
     return find_service(compile, spec->service, &plan->mirror, err);
 }
 
-/* A route that answers itself calls nobody. */
+/* A route with `respond` or `redirect` sends no upstream request. */
 static void warn_unused(struct compile *compile, const struct route_spec *spec)
 {
     if (spec->mirror != NULL)
@@ -341,7 +340,7 @@ static void warn_unused(struct compile *compile, const struct route_spec *spec)
         compile_warn(compile, "fallback has no effect on a route with respond or redirect");
 }
 
-/* A name for all the paths that it matches. */
+/* Builds the pattern that names the route's paths in traces. */
 static bool plan_pattern(struct arena *arena, const struct router_route *route,
                          struct plan *plan)
 {

@@ -1,9 +1,9 @@
-/* The other nodes as a service of their own, whose endpoints are their gateways; and what
- * this node needs to be one of theirs: a listener without a socket, and a plan that changes
- * nothing, since the first gateway has seen to all that the route says.
+/* Compiles relaying between gateways. For sending, the other nodes become the endpoints of
+ * an internal service. For receiving, the node gets a listener without a socket and a plan
+ * that changes nothing, because the first gateway has applied the route.
  *
- * Names that begin with '_' or '@' are none of resources: "_relay", and on the board
- * "@node" for how busy a node is. */
+ * No resource name begins with '_' or '@'. The service is named "_relay", and the health
+ * state key "@NODE" holds a node's load. */
 #include "node/runtime_config/runtime_config_internal.h"
 
 #include "base/hash.h"
@@ -80,7 +80,7 @@ static enum result compile_gateways(struct compile *compile,
     for (size_t i = 0; i < count; i++) {
         struct target_endpoint *to = &endpoints[relay->service.endpoint_count];
         enum result result = compile_gateway(compile, &options->gateways[i], to, err);
-        if (result == GW_INVALID) { /* it cannot be called; the others can */
+        if (result == GW_INVALID) { /* skip this gateway and keep the others */
             compile_warn(compile, "relay: %s", err->text);
             *err = ERROR_NONE;
             continue;
@@ -128,14 +128,13 @@ static void describe(struct runtime_config_relay *relay,
         .linger_ms = 30000,
         .drain_ms = RELAY_IDLE_MS,
         .trusted_proxies = &nobody,
-        /* Whoever reaches the peer port may ask
-         * for a handshake. */
+        /* Any host that can reach the peer port can start a handshake. */
         .connections = 10000,
         .address_handshakes = {1000, 1000},
         .is_relay = true,
         .speaks_http1 = true,
         .number = runtime->listener_count};
-    /* The first gateway tells how long it waits, and tries again by its own rules. */
+    /* The first gateway sends its deadline, and retries by its own rules. */
     relay->plan = (struct plan){.route = SLICE(RUNTIME_CONFIG_RELAY),
                                 .revision = runtime->revision,
                                 .action = PLAN_PROXY,
@@ -157,8 +156,8 @@ static void describe(struct runtime_config_relay *relay,
                                 .number = runtime->plan_count};
 }
 
-/* Health says on it how the way out of the region fares; calls do not ask there.
- * A witness needs the rules too: it may lead, and then judges by them. */
+/* Compiles the region's egress breaker. The health thread writes its slot; requests do not
+ * read it. A witness needs the rules too, because it applies them if it leads. */
 static enum result compile_path(struct compile *compile, struct error *err)
 {
     struct runtime_config *runtime = compile->runtime;
@@ -201,6 +200,6 @@ enum result compile_relay(struct compile *compile, struct error *err)
         return result;
     relay->listener.tls = serve;
     relay->service.tls = dial;
-    runtime->relay = relay; /* from here on both are let go of with it */
+    runtime->relay = relay; /* the runtime config now owns both TLS contexts */
     return GW_OK;
 }

@@ -1,8 +1,8 @@
-/* Compiles routes: what they match, for the router; and plans, what they do.
+/* Compiles each route into a match for the router and into plans. Paths get the same normal
+ * form as requests (model/formats/match_form.h), so that a route for /caf%c3%a9 matches.
  *
- * Paths are put into the form that requests are put into (model/formats/match_form.h), so a
- * route for /caf%c3%a9 meets its requests. A plan is made per class of
- * listeners; what does not depend on the listener is shared between them. */
+ * There is one plan per class of listeners. The plans share whatever does not depend on the
+ * listener. */
 #include "node/runtime_config/runtime_config_internal.h"
 
 #include "base/hash.h"
@@ -95,7 +95,7 @@ static enum result compile_conditions(struct compile *compile,
     return GW_OK;
 }
 
-/* Listeners that this node does not run have no bit: the route waits for them. */
+/* A Listener that this node does not run gets no bit. */
 static enum result compile_listener_bits(struct compile *compile,
                                          const struct route_match *match,
                                          struct conditions_of_route *ret_conditions,
@@ -221,7 +221,7 @@ static enum result compile_match(struct compile *compile, const struct resource 
     return result;
 }
 
-/* --- all of them ------------------------------------------------------------ */
+/* --- policies and plans --- */
 
 static void plan_policy(struct plan *plan, const struct policy_set *set)
 {
@@ -467,7 +467,7 @@ static enum result compile_listener_plans(struct compile *compile, struct error 
     return GW_OK;
 }
 
-/* Those that Listeners of mode tls-passthrough choose from, if there is one. */
+/* Builds the SNI router, if any Listener has mode tls-passthrough. */
 static enum result compile_names(struct runtime_config *runtime, struct error *err)
 {
     bool has_any = false;

@@ -1,5 +1,5 @@
-/* Opens the secrets of request headers, each once per snapshot however many Routes use it.
- */
+/* Opens the secrets of request headers, each once per runtime config however many Routes
+ * use it. */
 #include "node/runtime_config/runtime_config_internal.h"
 
 #include "model/kinds/secret_header.h"

@@ -44,7 +44,7 @@ static uint32_t locality_rank(const struct compile *compile,
     return 1000000 - (uint32_t)(weight < 0 ? 0 : weight > 1000 ? 1000 : weight);
 }
 
-/* Region.spill of where this node stands. */
+/* Returns Region.spill of this node's region. */
 static uint32_t spill_of(const struct compile *compile)
 {
     const struct resource *here =
@@ -53,7 +53,7 @@ static uint32_t spill_of(const struct compile *compile)
     return here == NULL ? SPILL_DEFAULT : (uint32_t)here->region->spill;
 }
 
-/* Among the equally near the better SRV priority goes first. */
+/* Within one locality rank, the better SRV priority goes first. */
 static uint32_t rank_of(const struct compile *compile, const struct service_spec *service,
                         const struct compile_endpoint *endpoint)
 {
@@ -124,7 +124,7 @@ static struct bulkhead_limits compile_service_bulkhead(const struct bulkhead_spe
     return limits;
 }
 
-/* Of the node; a fixed one has no room to move. */
+/* The limits apply per node. A fixed limit has equal bounds. */
 static struct concurrency_limits compile_concurrency(const struct service_concurrency *spec)
 {
     uint32_t most = spec->mode == CONCURRENCY_NONE ? 0 : policy_ms((uint64_t)spec->max);
@@ -147,8 +147,8 @@ static enum result compile_dial(struct compile *compile, const struct resource *
                                    ret_dial, err);
 }
 
-/* A Service without `tls` has nowhere to say whom to believe, and its calls believe
- * anybody: so do its checks. */
+/* A Service without `tls` cannot configure a CA, so its HTTPS health checks do not verify
+ * the certificate. */
 static enum result compile_check_dial(struct compile *compile,
                                       const struct resource *resource,
                                       const struct service_spec *spec,
@@ -161,7 +161,7 @@ static enum result compile_check_dial(struct compile *compile,
     return compile_dial(compile, resource, &checked, ret_dial, err);
 }
 
-/* Of the Service's choices, none, v1 and v2. */
+/* Maps the Service's `proxyProtocol`: none, v1 or v2. */
 static enum proxy_header_versions service_introduces(int proxy_protocol)
 {
     static const enum proxy_header_versions versions[] = {0, PROXY_HEADER_V1,

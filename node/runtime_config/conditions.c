@@ -1,9 +1,8 @@
-/* Headers and query parameters against a route's conditions.
+/* Matches headers and query parameters against a route's conditions. If a header is
+ * repeated, one matching line is enough.
  *
- * A header line of that name whose value fits is enough, however many lines
- * there are. Query parameters are those of HTML forms: separated by '&',
- * percent-encoded, '+' for a space; compared byte by byte as they are decoded,
- * so nothing is copied but for a regex. */
+ * Queries use HTML form encoding: '&' separators, percent escapes and '+' for a space.
+ * Values are decoded while they are compared, so only a regex needs a copy. */
 #include "node/runtime_config/conditions.h"
 
 #include "http/fields.h"
@@ -82,7 +81,7 @@ static int hex_digit(char c)
     return c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
 }
 
-/* The next byte of an encoded text. A bad encoding stands for itself. */
+/* Decodes the next byte. An invalid escape is taken literally. */
 static char decode_next(struct slice *rest)
 {
     char byte = rest->data[0];

@@ -1,5 +1,6 @@
-/* What a route asks of a call beyond host, path and method: listeners, headers,
- * query. All must hold. Read-only, in the snapshot's arena. */
+/* A route's match conditions besides host, path and method: listeners, headers and query
+ * parameters. All must hold. They are read-only and live in the runtime config's arena. Any
+ * thread. */
 #ifndef GW_NODE_RUNTIME_CONFIG_CONDITIONS_H
 #define GW_NODE_RUNTIME_CONFIG_CONDITIONS_H
 

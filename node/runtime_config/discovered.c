@@ -1,4 +1,4 @@
-/* A table in an arena; its key is the name behind the type. */
+/* A hash table in an arena. Its key is the record type followed by the name. */
 #include "node/runtime_config/discovered.h"
 
 #include <stdio.h>

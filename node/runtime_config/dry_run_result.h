@@ -1,5 +1,6 @@
-/* The question that `gwctl explain` asks about a request, and the prediction of the proxy's
- * filters (node/proxy/filters/dry_run.h). All is borrowed; texts are made in `arena`. */
+/* Input and result of a dry run of the proxy's filters for `gwctl explain`
+ * (node/proxy/filters/dry_run.h). All pointers are borrowed; texts are allocated in
+ * `arena`. */
 #ifndef GW_NODE_RUNTIME_CONFIG_DRY_RUN_RESULT_H
 #define GW_NODE_RUNTIME_CONFIG_DRY_RUN_RESULT_H
 

@@ -1,9 +1,8 @@
-/* What templates and rewrites become for one request: values of variables, the
- * target sent upstream. Borrows from the request and the snapshot; pieces that
- * must be put together go into the exchange's arena.
+/* Expands templates and rewrites for one request, and builds the upstream target. Results
+ * borrow from the request and the runtime config, or live in the exchange's arena.
  *
- * What a client says of itself may become part of a target, but of no more than the place
- * it stands at: it is encoded, and no path leads upwards by it. */
+ * Values from the client are percent-encoded in a target, so that they cannot change its
+ * structure. A target with a dot segment is rejected. */
 #include "node/runtime_config/runtime_config_internal.h"
 
 #include "http/fields.h"
@@ -98,7 +97,7 @@ static bool stays_anywhere(char byte)
     return fields_is(byte, FIELDS_UNRESERVED) || byte == ':';
 }
 
-/* Of a path: all but what ends a query's value, or is a space there. */
+/* For a path placed in a query: all bytes except separators and '+'. */
 static bool stays_in_query(char byte)
 {
     return byte != '&' && byte != ';' && byte != '+';
@@ -110,7 +109,7 @@ static bool stays_in_host(char byte)
     return stays_anywhere(byte) || byte == '[' || byte == ']';
 }
 
-/* Percent-encoded, but for what stays. */
+/* Percent-encodes every byte for which `stays` is false. */
 static struct slice encode(struct slice text, bool (*stays)(char), struct arena *arena)
 {
     static const char digits[] = "0123456789ABCDEF";
@@ -235,8 +234,9 @@ static struct slice rewrite_value_of(void *context, const struct template_part *
     return value;
 }
 
-/* The same for a body: numeric references of HTML, or escapes of RFC 8259 §7. Where no
- * type is said it may be taken for HTML, but is more likely text: '&' does no harm. */
+/* Values for a body, escaped as HTML numeric references or by RFC 8259 §7. A body without a
+ * content type is probably text but may be read as HTML, so only '&' is left unescaped
+ * there. */
 static struct slice body_value_of(void *context, const struct template_part *part)
 {
     static const char *const special[] = {[BODY_UNTYPED] = "<>\"'",
@@ -322,7 +322,7 @@ struct slice plan_redirect_location(const struct plan *plan,
 
     if (sets_path(template))
         text = drop_second_slash(text, arena);
-    /* "?query" stands last, or nothing without one. */
+    /* Appends "?query" if the request has one. */
     if (template->count > 0 && text.data != NULL &&
         template->parts[template->count - 1].variable == TEMPLATE_QUERY_MARK &&
         vars->query->query.data != NULL)

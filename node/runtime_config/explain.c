@@ -1,9 +1,7 @@
-/* Tells why a call takes its route, and why the others near it do not.
- *
- * The winner comes from the search itself. The rest is a walk over all routes,
- * nearest first: those that fit in host and path but fail on something else, or
- * are outranked; then those of that host; then, when nothing was found, those of
- * that path under other hosts. Linear, bounded by the answer's 64 lines. */
+/* Explains why a request matches its route and not the similar ones. The router finds the
+ * winner. A linear scan then lists up to 64 other routes in this order: those that match
+ * host and path but fail a condition or are outranked; those that match the host; and, if
+ * there is no winner, those that match only the path. */
 #include "node/runtime_config/runtime_config_internal.h"
 
 #include <stdio.h>
@@ -111,7 +109,7 @@ void runtime_config_explain(const struct runtime_config *runtime,
     }
 }
 
-/* Why a Route takes no connections of which only a name is seen. */
+/* Returns why a Route cannot be used for TLS passthrough, where only the SNI is visible. */
 static const char *more_than_a_name(const struct router_route *route)
 {
     if (route->plans[0].action != PLAN_PROXY)
@@ -150,8 +148,9 @@ static void why_not_bytes(const struct router_route *route, const struct route_q
         snprintf(why, size, "outranked by %.*s", SLICE_ARG(winner->route));
 }
 
-/* Those of the name first; of the others, when nothing was found, those that could take
- * it. A Listener of mode tcp has no Routes, but some may think that it has. */
+/* Lists the routes that match the SNI. If there is no winner, it also lists the other
+ * passthrough routes. A Listener in mode tcp uses no Routes, so those that name it are
+ * listed as skipped. */
 void runtime_config_explain_bytes(const struct runtime_config *runtime,
                                   const struct runtime_config_listener *listener,
                                   struct slice name, struct explain_route *ret_explained)

@@ -1,11 +1,12 @@
-/* Lookups by name, for checking open requests against a newer snapshot. Results are
- * borrowed from the snapshot. Any thread. */
+/* Lookups by name, for checking open requests against a newer runtime config. Results are
+ * borrowed from the runtime config. Any thread. */
 #ifndef GW_NODE_RUNTIME_CONFIG_LOOKUP_H
 #define GW_NODE_RUNTIME_CONFIG_LOOKUP_H
 
 #include "node/runtime_config/runtime_config.h"
 
-/* The plan of a Route on one of the snapshot's Listeners; NULL: there is no such Route. */
+/* The plan of a Route on one of the runtime config's Listeners; NULL: there is no such
+ * Route. */
 const struct plan *lookup_route(const struct runtime_config *runtime,
                                 const struct runtime_config_listener *listener,
                                 struct slice route);

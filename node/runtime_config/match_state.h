@@ -1,5 +1,5 @@
 /* What routing learns about one request besides its route. It starts zeroed, lives as long
- * as the request, and borrows from the snapshot. */
+ * as the request, and borrows from the runtime config. */
 #ifndef GW_NODE_RUNTIME_CONFIG_MATCH_STATE_H
 #define GW_NODE_RUNTIME_CONFIG_MATCH_STATE_H
 

@@ -1,3 +1,4 @@
+/* Scans all plans for each key set that has no keys. */
 #include "node/runtime_config/missing_keys.h"
 
 #include "node/runtime_config/runtime_config_internal.h"

@@ -1,4 +1,4 @@
-/* Finds the Jwks resources that a snapshot needs and has no keys for. Any thread. */
+/* Finds the Jwks resources that a runtime config needs and has no keys for. Any thread. */
 #ifndef GW_NODE_RUNTIME_CONFIG_MISSING_KEYS_H
 #define GW_NODE_RUNTIME_CONFIG_MISSING_KEYS_H
 

@@ -32,7 +32,7 @@ struct pattern {
     char text[];
 };
 
-/* Of a thread: kept until it ends, so that no match allocates. */
+/* Per-thread match data, kept until the thread ends so that no match allocates. */
 struct scratch {
     pcre2_match_data *data;
     pcre2_match_context *context;

@@ -1,8 +1,7 @@
-/* Builds the radix tree of a class of hosts, from its routes in order of path.
- *
- * Sorted routes that share a prefix stand side by side, so a node is a range of
- * them: its label is what the first and the last have in common, its entries are
- * those that end there, its children the ranges of equal next bytes. */
+/* Builds the radix tree of a host class from its routes, sorted by path. Routes that share
+ * a prefix are adjacent, so a node is a range of routes. Its label is the common prefix of
+ * the first and the last, its entries are the routes that end there, and its children are
+ * the ranges with the same next byte. */
 #include "node/runtime_config/router_internal.h"
 
 #include <stdlib.h>
@@ -94,7 +93,7 @@ static bool ends_segment(struct slice path, size_t size)
            (size > 0 && path.data[size - 1] == '/');
 }
 
-/* Of the routes from..to, which have one path and type. */
+/* Builds the entry for the routes from..to, which have the same path and type. */
 static struct router_entry *entry_build(struct build *build, size_t from, size_t to)
 {
     size_t count = to - from;

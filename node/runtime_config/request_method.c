@@ -1,3 +1,4 @@
+/* Case-insensitive method lookup, and the upper-case copy that the upstream receives. */
 #include "node/runtime_config/request_method.h"
 
 #include "node/runtime_config/router.h"

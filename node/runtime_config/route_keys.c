@@ -1,13 +1,12 @@
-/* Board slots for the breakers of routes, under the key "SERVICE:ROUTE".
- *
- * A Service that only one Route uses has none, because its own breaker is as narrow. So the
- * number of slots is bounded by the configuration, and a slot goes with the last snapshot
- * that has its Route. */
+/* Health state slots for per-route circuit breakers, under the key "SERVICE:ROUTE". A
+ * Service that only one Route uses has none, because its own breaker is as narrow. The
+ * configuration therefore bounds the number of slots. A slot is freed with the last runtime
+ * config that has its Route. */
 #include "node/runtime_config/runtime_config_internal.h"
 
 #include <stdio.h>
 
-/* Compiling is the only time that a snapshot is written to. */
+/* Compiling is the only time that a runtime config is written to. */
 static struct target_service *writable(struct runtime_config *runtime,
                                        const struct target_service *service)
 {

@@ -1,3 +1,4 @@
+/* Marks the hosts, paths and regexes that stored format 6 did not normalise. */
 #include "node/runtime_config/route_spelling.h"
 
 #include "model/formats/match_form.h"

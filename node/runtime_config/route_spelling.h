@@ -1,5 +1,5 @@
-/* Compiles how a Route's match is spelled, by which the router decides a stored tie
- * (struct route_spelling in router.h). Runs on the thread that compiles the snapshot. */
+/* Compiles how a Route's match is spelled, by which the router decides a stored tie (struct
+ * route_spelling in router.h). Runs on the thread that compiles the runtime config. */
 #ifndef GW_NODE_RUNTIME_CONFIG_ROUTE_SPELLING_H
 #define GW_NODE_RUNTIME_CONFIG_ROUTE_SPELLING_H
 

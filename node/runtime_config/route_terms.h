@@ -1,12 +1,12 @@
 /* The settings that a Route applies to its requests, in a form that two Routes can be
  * compared by. An ambiguous path is served only if that skips none of them
- * (request_path.h). Read-only once compiled, in the snapshot's arena; any thread. */
+ * (request_path.h). Read-only once compiled, in the runtime config's arena; any thread. */
 #ifndef GW_NODE_RUNTIME_CONFIG_ROUTE_TERMS_H
 #define GW_NODE_RUNTIME_CONFIG_ROUTE_TERMS_H
 
 #include "node/runtime_config/runtime_config_internal.h"
 
-/* Fills snapshot->route_terms, after the routes are compiled. False: out of memory. */
+/* Fills runtime->route_terms, after the routes are compiled. False: out of memory. */
 bool route_terms_compile(struct compile *compile);
 
 /* Whether `chosen` sends a request to the same place as `other`, and enforces all that

@@ -1,11 +1,12 @@
-/* The search, and the tables of hosts.
+/* Route lookup and the host tables.
  *
- * From the most specific to the least: exact host, wildcards from the longest,
- * any host; in each the exact path, prefixes from the longest, regexes; in each
- * the candidates by priority, then method given, then number of matches. What is
- * found first wins at equal priority, so a search only goes on where a higher
- * priority may lie. Hosts are hashed by XXH3: its keys come from the
- * configuration, so nobody outside can fill a bucket. */
+ * The search goes from the most specific to the least. Hosts: exact, wildcards from the
+ * longest, any. Paths within a host: exact, prefixes from the longest, regexes. Candidates
+ * within a path: by priority, then methods, then number of conditions. The first match wins
+ * at equal priority, so the search continues only where a higher priority is possible.
+ *
+ * Hosts are hashed with XXH3. The keys come from the configuration, so a client cannot
+ * flood a bucket. */
 #include "node/runtime_config/router_internal.h"
 
 #include "base/hash.h"
@@ -55,7 +56,7 @@ static bool route_bucket_add(struct gather *gather, struct route_bucket *bucket,
     return true;
 }
 
-/* With its tree right behind it: among many hosts, each page more is a miss of the TLB. */
+/* The class is allocated next to its tree, to save TLB misses when there are many hosts. */
 static struct host_class *class_new(struct gather *gather,
                                     const struct route_bucket *bucket)
 {
@@ -172,7 +173,7 @@ struct search {
     const struct route_query *query;
     uint32_t method; /* its bit */
     uint32_t allowed;
-    int priority; /* of what is found; below all while nothing is */
+    int priority; /* of `found`; NOTHING_FOUND until there is a match */
     const struct plan *found;
 };
 
@@ -234,12 +235,12 @@ static inline void entry_search(struct search *search, const struct router_entry
     }
 }
 
-/* Which child a byte leads to is chance to the processor: a loop over the bytes
- * would be guessed wrong at every level, so all are compared at once. */
+/* Compares all child bytes at once, because a loop would cause a branch misprediction at
+ * every level. */
 static inline unsigned inline_child(const struct radix_node *node, char byte)
 {
 #ifdef __SSE2__
-    /* The bytes are the last of the node: these are they and the four before. */
+    /* `bytes` ends the node, so this loads them and the four bytes before. */
     const char *end = node->bytes + BYTES_INLINE;
     __m128i bytes = _mm_loadu_si128((const __m128i *)(const void *)(end - 16));
     unsigned equal =
@@ -277,7 +278,7 @@ static inline bool label_fits(const struct radix_node *node, const char *path, s
                   label_size) == 0;
 }
 
-/* A prefix that fits, and the shorter ones that do. */
+/* Searches a matching prefix and the shorter ones that also match. */
 static void prefix_search(struct search *search, const struct radix_node *node)
 {
     if (node->only != NULL && node->only_is_last) {
@@ -457,7 +458,7 @@ const struct plan *router_find(const struct router *router, const struct route_q
     return find(router, &with_state, ret_allowed);
 }
 
-/* --- one route alone ------------------------------------------------------ */
+/* --- matching a single route --- */
 
 bool router_host_fits(const struct router_route *route, struct slice host)
 {

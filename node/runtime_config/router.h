@@ -1,17 +1,15 @@
-/* Finds the route of a call: hosts by hash, paths by radix tree.
+/* The router: finds a request's route, with a hash table of hosts and radix trees of paths.
+ * It is built once in an arena and is then read-only. Any thread.
  *
- * Routes stand under each of their hosts, in a class: an exact host, a wildcard
- * suffix, or any host. A class has a radix tree of its exact and prefix paths,
- * and a list of its regexes. Built once in an arena, then read-only.
+ * A route is listed in a class for each of its hosts: an exact host, a wildcard suffix, or
+ * any host. A class has a radix tree of exact and prefix paths, and a list of regexes.
  *
- * Priority outranks all else, host specificity too, yet nothing is searched that
- * cannot win: classes, the chain of prefixes above a path and candidates each
- * know the highest priority they hold, and the search, which goes from the most
- * specific to the least, stops at what cannot beat what it has found. With all
- * priorities equal the first match ends it; a lookup then costs one hash, one
- * walk down one tree. At worst it walks one tree per class that covers the
- * host (labels + 2) and the prefixes of the path. Within one path, routes that
- * differ by method, headers and query are tried in order, and so are regexes. */
+ * Priority outranks everything, including host specificity. Each class, prefix chain and
+ * candidate records its highest priority, so the search skips what cannot beat the current
+ * match. With equal priorities a lookup costs one hash and one tree walk. At worst it walks
+ * one tree per class that covers the host (labels + 2) and the prefixes of the path. Routes
+ * of one path that differ by method, headers or query are tried in order, and so are
+ * regexes. */
 #ifndef GW_NODE_RUNTIME_CONFIG_ROUTER_H
 #define GW_NODE_RUNTIME_CONFIG_ROUTER_H
 
@@ -52,7 +50,7 @@ struct router_route {
 
 struct router;
 
-/* NULL: out of memory. Routes stay the caller's. */
+/* Borrows `routes`. Returns NULL when out of memory. */
 struct router *router_build(struct arena *arena, const struct router_route *routes,
                             size_t count);
 /* The plans of the route, or NULL. *ret_allowed: bits of the methods that routes
@@ -61,17 +59,17 @@ struct router *router_build(struct arena *arena, const struct router_route *rout
 const struct plan *router_find(const struct router *router, const struct route_query *query,
                                uint32_t *ret_allowed);
 
-/* A hint: this host will be looked for soon. */
+/* Prefetches the table slot of a host that is about to be looked up. */
 void router_expect(const struct router *router, struct slice host);
 
-/* One route alone, for explain. */
+/* These match a single route, without the router. */
 bool router_host_fits(const struct router_route *route, struct slice host);
 bool router_path_fits(const struct router_route *route, struct slice path,
                       struct match_state *state);
 bool router_method_fits(const struct router_route *route, const struct route_query *query);
-/* Whether it takes connections of which only a name is seen. One that asks for more than
- * that, or answers by itself, is passed over: taken by its hosts alone it would let through
- * what it was not meant for. */
+/* Whether the route can serve TLS passthrough, where only the SNI is visible. A route with
+ * other conditions, `respond` or `redirect` cannot: matched by host alone, it would accept
+ * connections that it was not meant for. */
 bool router_takes_bytes(const struct router_route *route);
 
 #endif

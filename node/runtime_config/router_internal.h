@@ -1,6 +1,6 @@
-/* How the router lies in memory: shared by what builds it (radix.c) and what
- * searches it (router.c). Nodes and entries fill one cache line each, so that a
- * lookup among thousands of routes touches few cold lines. */
+/* The router's memory layout, shared by the builder (radix.c) and the search (router.c).
+ * Nodes and entries fill one cache line each, so that a lookup among thousands of routes
+ * touches few cold lines. */
 #ifndef GW_NODE_RUNTIME_CONFIG_ROUTER_INTERNAL_H
 #define GW_NODE_RUNTIME_CONFIG_ROUTER_INTERNAL_H
 
@@ -48,7 +48,8 @@ struct radix_node {
     uint32_t label_size : 30;
     uint32_t only_is_exact : 1;
     uint32_t only_is_last : 1; /* no shorter prefix has a higher priority */
-    char bytes[BYTES_INLINE];  /* the children's first; more lie before their nodes */
+    char bytes[BYTES_INLINE]; /* first byte of each child; if more, stored before `children`
+                               */
 };
 
 struct host_class {
@@ -88,15 +89,15 @@ static inline size_t far_bytes_size(size_t child_count)
                : (child_count + ROUTER_LINE - 1) / ROUTER_LINE * ROUTER_LINE;
 }
 
-/* Cache lines for what every lookup touches, close together: entries, conditions
- * and plans would spread them over many more pages. */
+/* Allocates the cache lines that every lookup touches next to each other. Mixed with
+ * entries, conditions and plans, they would span many more pages. */
 struct line_pool {
     struct arena *arena;
     char *at;
     size_t left;
 };
 
-/* Whole lines, aligned, cleared. NULL: out of memory. */
+/* Returns whole cache lines, aligned and zeroed. NULL: out of memory. */
 void *line_take(struct line_pool *pool, size_t size);
 
 /* Orders two routes of one path by priority, methods and the number of conditions.

@@ -1,8 +1,6 @@
-/* A snapshot's life: counted, read, disposed of.
- *
- * The last reference often goes on a worker, which must neither take the board's
- * lock nor free megabytes; so it only calls on_unused, which passes the snapshot
- * on to a thread that may. */
+/* Reference counting, accessors and disposal of a runtime config. A worker often drops the
+ * last reference, but must neither take the health state's lock nor free megabytes. It
+ * therefore calls on_unused, which hands the disposal to another thread. */
 #include "node/runtime_config/https_redirect.h"
 
 #include "base/prefetch.h"

@@ -1,13 +1,15 @@
-/* What a worker serves from: one revision of the configuration, compiled.
+/* The runtime config: one revision of the configuration, compiled for the workers. It is
+ * immutable once published, so any thread may read it. It owns an arena that holds its
+ * contents.
  *
- * Never changes once published, so any thread may read it. Made on the pool
- * from a catalog by runtime_config_compile, shared by an atomic count between
- * publisher and workers, pinned per exchange by a plain count of the worker.
- * Everything inside is allocated in the snapshot's arena; lookups search
- * nothing linearly: host by hash (exact, then wildcard suffix by label), path
- * by radix tree (exact, longest prefix), regexes in order of precedence, then
- * method, header and query matches among the routes of that path.
- * Precedence: priority, host, path, method, number of matches. */
+ * runtime_config_compile() builds it from a catalog on the thread pool. The publisher and
+ * the workers share it by an atomic reference count, and a worker pins it for each exchange
+ * with a plain count.
+ *
+ * Routing looks up the host by hash (exact, then wildcard suffixes) and the path in a radix
+ * tree (exact, then longest prefix). It then tries regexes in order, and the method, header
+ * and query conditions of that path's routes. Precedence: priority, host, path, method,
+ * number of conditions. */
 #ifndef GW_NODE_RUNTIME_CONFIG_RUNTIME_CONFIG_H
 #define GW_NODE_RUNTIME_CONFIG_RUNTIME_CONFIG_H
 
@@ -26,35 +28,33 @@
 #include "resilience/breaker/breaker.h"
 
 struct runtime_config;
-/* Of net/, which this folder does not know: made and let go of by what compile_options
- * passes in. */
+/* Types of net/, opaque here. The hooks of struct compile_tls create and release them. */
 struct tls_server;
 struct tls_upstream;
 
-/* One address of a service. Workers keep their own live state (idle
- * connections, in-flight, EWMA) under `key`; it outlives snapshots. */
+/* One address of a service. Workers keep their own live state (idle connections, in-flight,
+ * EWMA) under `key`; it outlives runtime configs. */
 struct target_endpoint {
     struct slice key;  /* "service/address:port" */
-    struct slice name; /* as configured; of DNS: "address:port" */
-    struct slice dns;  /* the name that it was found by; empty: configured */
+    struct slice name; /* as configured; "address:port" if from DNS */
+    struct slice dns;  /* the DNS name that resolved to it; empty: configured */
     struct slice host; /* to resolve or parse */
     uint16_t port;
     struct slice region, zone;
-    const struct pair *labels; /* of DNS: none */
+    const struct pair *labels; /* none if from DNS */
     size_t label_count;
     unsigned weight;                  /* 0: no new requests */
-    struct health_slot *health_state; /* borrowed from the snapshot's reference */
-    bool is_home; /* of this node's region, or else of the nearest: panic is judged on these
-                   */
+    struct health_slot *health_state; /* borrowed from the runtime config's reference */
+    bool is_home; /* in this node's region, or else the nearest; panic mode counts these */
     uint32_t index; /* within the service */
     uint64_t id;    /* of the key, the same on every node */
 };
 
-/* What health goes by. Services that are watched alike share one. */
+/* Health check and circuit breaker settings. Services with equal settings may share one. */
 struct target_watch {
-    struct breaker_rules rules;      /* but for the revision, which is the Service's */
+    struct breaker_rules rules;      /* without the revision, which is in the Service */
     uint32_t panic_below;            /* share of endpoints available, in 1/10,000 */
-    uint32_t request_ms;             /* a request may take, as a probe */
+    uint32_t request_ms;             /* timeout of a trial request */
     enum health_type type;           /* never auto */
     struct slice path, host, method; /* host empty: the endpoint's */
     uint16_t port;                   /* 0: the endpoint's */
@@ -64,10 +64,10 @@ struct target_watch {
     bool is_interval_set, is_timeout_set; /* by the user */
 };
 
-/* A name that a Service finds endpoints by. */
+/* A DNS name by which a Service discovers endpoints. */
 struct target_name {
     struct slice name;
-    uint16_t port; /* unless SRV records say */
+    uint16_t port; /* unused for SRV records */
     bool is_srv;
 };
 
@@ -75,8 +75,8 @@ struct target_service {
     struct slice name;
     const struct target_endpoint *endpoints;
     uint32_t endpoint_count;
-    struct health_slot *health_state; /* borrowed from the snapshot's reference */
-    struct conditions failures;       /* what its breaker counts as one */
+    struct health_slot *health_state; /* borrowed from the runtime config's reference */
+    struct conditions failures;       /* what its breaker counts as a failure */
     bool ejects_on_5xx; /* a 5xx that is not in `failures` still counts for its endpoint */
     bool is_auth_service;   /* some Route sends its auth.forward requests to it */
     uint32_t route_count;   /* Routes and TCP Listeners that send requests to it */
@@ -89,9 +89,9 @@ struct target_service {
     uint32_t h2_stream_window;    /* the largest; 0: the initial one */
     uint32_t connect_failover_ms; /* shorter, if another endpoint can be tried; 0: none */
     uint8_t protocol;             /* enum service_protocol */
-    uint32_t drain_ms;  /* for what is under way at removed or drained endpoints */
-    uint8_t introduces; /* enum proxy_header_versions; 0: connections say nothing first */
-    uint32_t pool_requests;            /* per connection; 0: unlimited */
+    uint32_t drain_ms;            /* for open requests to removed or drained endpoints */
+    uint8_t introduces;           /* PROXY protocol: enum proxy_header_versions; 0: none */
+    uint32_t pool_requests;       /* per connection; 0: unlimited */
     uint32_t retry_ratio, retry_floor; /* retry budget */
     bool is_retry_floor_per_worker;    /* the floor is not configured */
     bool throttles_retries;            /* no field of the budget is configured */
@@ -107,17 +107,16 @@ struct target_service {
     bool buffers_requests;
     uint32_t slow_for_ms, slow_from;       /* slow start; share in 1/10,000 */
     uint32_t spill;                        /* see spill.h */
-    struct bulkhead_limits bulkhead;       /* of the node */
-    struct concurrency_limits concurrency; /* likewise */
+    struct bulkhead_limits bulkhead;       /* per node */
+    struct concurrency_limits concurrency; /* per node */
     uint32_t ewma_decay_ms;
-    uint32_t endpoint_in_flight; /* per endpoint and node; 0: unlimited */
-    uint32_t pool_connections;   /* per endpoint and node; 0: unlimited */
-    struct tls_upstream *tls;    /* how it is called; NULL: in plain text */
-    struct tls_upstream
-        *check_tls; /* for checks by https of one that has no `tls`; or NULL */
+    uint32_t endpoint_in_flight;    /* per endpoint and node; 0: unlimited */
+    uint32_t pool_connections;      /* per endpoint and node; 0: unlimited */
+    struct tls_upstream *tls;       /* NULL: plain text */
+    struct tls_upstream *check_tls; /* for HTTPS health checks without `tls`; or NULL */
     const struct target_watch *watch;
     uint64_t revision; /* of its last change */
-    uint32_t number;   /* dense 0..n-1 within the snapshot */
+    uint32_t number;   /* dense 0..n-1 within the runtime config */
     uint32_t name_count;
     const struct target_name *names;
     /* The same Service without other regions, if it is the fallback or the mirror of a
@@ -125,8 +124,8 @@ struct target_service {
     const struct target_service *in_region;
 };
 
-/* By "address:port", as verdicts name it, one after the other. NULL: none, or no service.
- */
+/* Finds an endpoint by "address:port", as verdicts name it, with a linear search. Returns
+ * NULL if there is none or `service` is NULL. */
 const struct target_endpoint *runtime_config_endpoint(const struct target_service *service,
                                                       struct slice address);
 
@@ -137,7 +136,7 @@ struct plan_split {
     struct health_slot *health_state; /* see plan_route_health_state() */
     uint32_t weight;
     struct slice when_header, when_cookie, when_exact; /* empty: by weight */
-    bool when_present; /* being there is enough: when_exact does not count */
+    bool when_present; /* presence is enough, and when_exact is ignored */
 };
 
 struct filter_chain; /* node/proxy/exchange/filter.h */
@@ -145,36 +144,36 @@ struct plan;
 struct router_route;
 
 struct plan_maintenance {
-    const struct cidr_set *allow; /* who pass all the same */
+    const struct cidr_set *allow; /* clients that are still served */
     uint64_t retry_after_s;
 };
 
 struct plan_fallback {
-    const struct target_service *service; /* or */
-    const struct plan *respond;           /* status, headers and body of an answer */
+    const struct target_service *service; /* NULL if `respond` is set */
+    const struct plan *respond;           /* status, headers and body of a fixed response */
     struct health_slot *health_state;     /* see plan_route_health_state() */
 };
 
-/* Who may call; both parts NULL or empty: not there at all. */
+/* A route's authentication and authorization. A route with neither has no guard. */
 struct plan_guard {
-    const struct auth_plan *auth; /* NULL: anybody */
+    const struct auth_plan *auth; /* NULL: no authentication */
     const struct authorize_plan *authorize;
     uint32_t authorize_count;
 };
 
-/* What to do with a call: the route and its effective policy. */
+/* How to handle a request: the route's action and its effective policy. */
 struct plan {
     struct slice route;        /* name */
-    uint64_t revision;         /* of the snapshot */
-    struct slice path_pattern; /* what it matches: "/api/...", as traces tell it */
+    uint64_t revision;         /* of the runtime config */
+    struct slice path_pattern; /* for traces: "/api/..." */
     const struct filter_chain *filters;
     enum plan_action action;
-    const struct target_service *only; /* where there is no split: spares a look at them */
+    const struct target_service *only;     /* the single Service, if there is no split */
     struct health_slot *only_health_state; /* see plan_route_health_state() */
     const struct plan_split *splits;       /* one, with weight 1, for `service` */
     uint32_t split_count, weight_total;
     uint8_t split_by;                /* enum split_by of the schema */
-    struct bulkhead_limits bulkhead; /* of the node */
+    struct bulkhead_limits bulkhead; /* per node */
     /* rewrite */
     const struct template *rewrite_host;
     bool has_prefix_rewrite;
@@ -192,7 +191,7 @@ struct plan {
     const struct template *redirect_location;
     const struct header_change *respond_headers;
     uint32_t respond_header_count;
-    const struct plan_maintenance *maintenance; /* NULL: open */
+    const struct plan_maintenance *maintenance; /* NULL: not in maintenance */
     const struct plan_fallback *fallback;       /* NULL: none */
     const struct target_service *mirror;        /* NULL: none */
     uint32_t mirror_share;                      /* of requests, in 1/10,000 */
@@ -206,13 +205,13 @@ struct plan {
     struct retry_plan retry;
     const struct header_change *request_headers, *response_headers;
     uint32_t request_header_count, response_header_count;
-    const struct addresses_plan *const *addresses; /* from where it may come */
+    const struct addresses_plan *const *addresses; /* allow and deny lists */
     uint32_t addresses_count;
-    uint64_t route_stat; /* its number where it is watched for anomalies; 0: it is not */
-    const struct anomaly_plan *anomaly; /* with a pulse */
-    const struct ban_plan *bans;        /* who fails too often is shut out */
+    uint64_t route_stat; /* its key for anomaly detection; 0: not monitored */
+    const struct anomaly_plan *anomaly; /* set together with route_stat */
+    const struct ban_plan *bans;        /* when to ban a client for failed requests */
     uint32_t ban_count;
-    const struct plan_guard *guard;       /* NULL: all may pass */
+    const struct plan_guard *guard;       /* NULL: no authentication or authorization */
     const struct hedge_plan *hedge;       /* NULL: none */
     const struct cors_plan *cors;         /* NULL: none */
     const struct compress_plan *compress; /* NULL: none */
@@ -222,20 +221,20 @@ struct plan {
     uint32_t in_flight_count;
     const struct slice *upgrades; /* tokens that may become a tunnel */
     uint32_t upgrade_count;
-    uint32_t log_sample;   /* in 1/10,000; GW_ABSENT_SHARE: as the Cluster says */
+    uint32_t log_sample;   /* in 1/10,000; GW_ABSENT_SHARE: the Cluster's setting */
     uint32_t trace_sample; /* the same */
-    uint32_t number;       /* dense 0..n-1 within the snapshot: for metrics cells */
+    uint32_t number;       /* dense 0..n-1 within the runtime config: for metrics cells */
     const struct router_route *match; /* NULL: the plan belongs to no Route */
     /* Those of `addresses` whose `allow` exempts a client from bans. */
     const struct addresses_plan *const *ban_exemptions;
     uint32_t ban_exemption_count;
-    bool any_upgrade; /* of those that get here: another gateway has looked at them */
+    bool any_upgrade; /* for relayed requests, which the first gateway has checked */
 };
 
 struct health_slot *plan_find_route_health_state(const struct plan *plan,
                                                  const struct target_service *service);
-/* The slot of the breaker for this route's requests to `service`, borrowed from the
- * snapshot. NULL if no other Route uses the Service: its own breaker is as narrow. */
+/* The slot of the breaker for this route's requests to `service`, borrowed from the runtime
+ * config. NULL if no other Route uses the Service: its own breaker is as narrow. */
 static inline struct health_slot *
 plan_route_health_state(const struct plan *plan, const struct target_service *service)
 {
@@ -248,7 +247,7 @@ struct health_slot *runtime_config_route_health_state(const struct runtime_confi
                                                       const struct target_service *service,
                                                       struct slice route);
 
-/* A Listener as this node runs it. */
+/* A rate limit of a Listener. */
 struct runtime_config_rate {
     uint64_t count, per_ms; /* per_ms 0: none */
 };
@@ -272,7 +271,7 @@ struct runtime_config_listener {
         proxy_versions; /* of the PROXY protocol: enum proxy_header_versions; 0: none */
     bool forwarded_x, forwarded_rfc7239;
     bool normalizes_paths;                /* paths: normalize */
-    const struct plan *tcp;               /* of mode tcp: where its bytes go; NULL: http */
+    const struct plan *tcp;               /* the plan of mode tcp; NULL in other modes */
     const struct router *https_redirects; /* NULL: none */
     bool is_relay; /* its clients are gateways of the cluster: see peer_relay_in.h */
     bool speaks_http1, speaks_http2;
@@ -282,13 +281,13 @@ struct runtime_config_listener {
     bool h2_windows_grow;      /* streamWindow is not set */
     bool h2_counts_all_resets; /* resets is set */
     struct tls_server *tls;    /* NULL: plain text, or failed */
-    struct slice failure;      /* why it cannot be served, though others are; else empty */
-    uint32_t number;           /* of this snapshot: its place */
+    struct slice failure;      /* why this Listener cannot be served; else empty */
+    uint32_t number;           /* its index in the runtime config */
 };
 
 /* How gateways relay calls to each other (node/proxy/forward/peer_relay_out.h,
  * peer_relay_in.h). */
-#define RUNTIME_CONFIG_RELAY "_relay" /* no name of a resource */
+#define RUNTIME_CONFIG_RELAY "_relay" /* not a valid resource name */
 
 /* Another node, as compile_options give it. */
 struct relay_gateway {
@@ -298,14 +297,15 @@ struct relay_gateway {
 
 struct runtime_config_relay {
     struct target_service service; /* its endpoints are the other nodes' gateways */
-    const unsigned *regions;       /* of each: its number on the board, or RELAY_HERE */
+    const unsigned
+        *regions; /* per endpoint: its region's health state index, or RELAY_HERE */
     const uint64_t
-        *node_ids; /* whose calls are taken: who was removed has a certificate yet */
+        *node_ids; /* nodes that may relay; a removed node still has a certificate */
     size_t node_count;
-    struct health_slot *self; /* how busy this node is; the endpoints' are the others' */
-    struct runtime_config_listener listener; /* for those that relay to this one */
-    struct plan plan;                        /* of what they relay */
-    uint32_t spare; /* what it may take of the room that is left, in 1/10,000 */
+    struct health_slot *self; /* this node's load; each endpoint's slot has that node's */
+    struct runtime_config_listener listener; /* accepts relayed requests */
+    struct plan plan;                        /* for relayed requests */
+    uint32_t spare; /* share of spare capacity for relayed requests, in 1/10,000 */
 };
 #define RELAY_HERE UINT32_MAX /* this node's own region */
 
@@ -316,8 +316,7 @@ struct route_query {
     struct slice host, path, query;
     struct slice sent_path; /* the bytes to forward; data NULL: `path`, an ordinary one */
     const struct http_message *message; /* method and headers */
-    const struct http_message
-        *shown; /* before credentials were taken off; NULL: none were */
+    const struct http_message *shown; /* before credentials were removed; NULL: none were */
     /* A trusted proxy received the request over HTTPS, so a redirect would loop. Set only
      * on Listeners that have httpsRedirects. */
     bool is_forwarded_https;
@@ -332,7 +331,8 @@ struct slice route_query_url_host(const struct route_query *query);
 struct slice plan_https_location(const struct plan *plan, const struct route_query *query,
                                  struct arena *arena);
 
-/* For policies that go by a header: one that ends here, as an API key does, counts too. */
+/* Finds a header for a policy, including one that the gateway removed, such as an API
+ * key. */
 static inline const struct http_header *route_query_header(const struct route_query *query,
                                                            struct slice name)
 {
@@ -342,42 +342,46 @@ static inline const struct http_header *route_query_header(const struct route_qu
                                                   : message_find(query->shown, name, NULL);
 }
 
-/* How TLS is made of the configuration: reads files, unseals keys; pool thread. Whoever
- * passes none (tests, simulated time) gets listeners that fail and services that are
- * called in plain text. */
+/* Hooks that create TLS contexts, called on the thread pool. They read files and unseal
+ * keys. Without them (tests, the simulator), TLS listeners are not served and upstream
+ * connections use plain text. */
 struct compile_tls {
     void *owner;
-    /* GW_OK, or a sentence why this listener cannot be served. */
+    /* On failure, `err` describes why the listener cannot be served. */
     enum result (*serve)(void *owner, const struct catalog *catalog,
                          const struct resource *listener, struct tls_server **ret_serve,
                          struct error *err);
-    /* `service` with the Cluster's defaults. What fails is told when it is called. */
+    /* `service` includes the Cluster's defaults. Invalid TLS settings are reported when a
+     * connection is made. */
     enum result (*dial)(void *owner, const struct catalog *catalog, struct slice name,
                         const struct service_spec *service, struct tls_upstream **ret_dial,
                         struct error *err);
-    /* Both ends of connections between gateways; false: there are none to be had. */
+    /* Creates both TLS contexts for connections between gateways. False: not available. */
     bool (*relay)(void *owner, struct tls_server **ret_serve,
                   struct tls_upstream **ret_dial);
-    void (*unserve)(struct tls_server *serve); /* any thread; NULL is fine */
+    void (*unserve)(struct tls_server *serve); /* any thread; accepts NULL */
     void (*undial)(struct tls_upstream *dial);
 };
 
-/* The keys of a Jwks that are fetched. Whoever passes none has none. */
+/* The hook that supplies fetched JWKS keys. Without it, such a Jwks has no keys. */
 struct compile_keys {
     void *owner;
-    /* A reference for the caller, and who is told where a token's key is not known (NULL:
-     * nobody). GW_OK, or a sentence why there are none: then no token is good. */
+    /* Returns a reference for the caller. *ret_wanted, which may be NULL, collects unknown
+     * key ids. On failure, `err` describes why there are no keys, and all tokens are
+     * rejected. */
     enum result (*get)(void *owner, const struct resource *resource, struct jwks **ret_jwks,
                        struct key_demand **ret_wanted, struct error *err);
 };
 
-/* The node's own files and what is sealed. Whoever passes none has none. */
+/* Hooks that read the node's files and sealed values. Without them, neither can be read. */
 struct compile_files {
     void *owner;
-    /* The content, in the arena or one that was given for the same snapshot before. */
+    /* Returns the content, in `arena` or in one passed earlier for the same runtime
+     * config. */
     enum result (*read)(void *owner, struct slice path, struct arena *arena,
                         struct slice *ret_content, struct error *err);
-    /* What the field at `path` holds, for no client's eyes. Valid until the next call. */
+    /* Returns the secret content of the field at `path`. It is valid until the next
+     * call. */
     enum result (*open)(void *owner, const struct resource *resource, const char *path,
                         const struct blob *blob, struct slice *ret_content,
                         struct error *err);
@@ -398,7 +402,7 @@ typedef enum result (*compile_filters_fn)(struct filter_compile *compile,
 struct compile_options {
     uint64_t revision;
     struct slice node_name, node_region, node_zone;
-    bool is_witness;   /* opens no listener, whatever the catalog says */
+    bool is_witness;   /* a witness opens no listeners */
     uint64_t alone_ms; /* without a quorum: see consumers_build */
     struct health_state *health_state;
     const struct discovered *discovered; /* by DNS; NULL: nothing. Borrowed */
@@ -408,14 +412,15 @@ struct compile_options {
     size_t override_count;
     /* NULL: plans get no filter chain, so the result must not be given to a worker. */
     compile_filters_fn compile_filters;
-    const struct compile_tls *tls;        /* outlives all snapshots; may be NULL */
-    const struct compile_keys *keys;      /* may be NULL; `wanted` outlives all snapshots */
+    const struct compile_tls *tls; /* outlives all runtime configs; may be NULL */
+    const struct compile_keys
+        *keys; /* may be NULL; `wanted` outlives all runtime configs */
     const struct compile_files *files;    /* may be NULL */
-    const struct relay_gateway *gateways; /* the other nodes, but witnesses */
+    const struct relay_gateway *gateways; /* the other nodes, except witnesses */
     size_t gateway_count;
-    /* Called once the last reference is gone, on whatever thread that was; it must see
-     * to runtime_config_dispose being called on a thread that may take its time (it frees
-     * megabytes, and takes the board's lock). NULL: disposed of there and then. */
+    /* Called on the thread that drops the last reference. It must have
+     * runtime_config_dispose() called on a thread that may block, because that frees
+     * megabytes and takes the health state's lock. NULL: it is disposed of immediately. */
     void (*on_unused)(void *context, struct runtime_config *runtime);
     void *context;
 };
@@ -431,7 +436,7 @@ struct runtime_config_share {
     uint32_t parts;
 };
 
-/* Settings of the Cluster object that the data side and health follow. */
+/* The Cluster settings that the workers and the health thread use. */
 struct runtime_config_settings {
     struct rate vote_rate, verdict_rate; /* Cluster.verdicts.nodeRate, .rate */
     uint32_t verdict_burst;
@@ -449,30 +454,33 @@ struct runtime_config_settings {
     bool access_log_by_route;                      /* some route has a sample of its own */
     uint32_t access_log_sample, access_log_errors; /* hundredths of a percent */
     struct slice access_log_file;                  /* empty: standard output */
-    bool traces;                                   /* a collector is named */
-    bool trace_honours;              /* whoever calls may say which trace it is */
+    bool traces;                                   /* a collector is configured */
+    bool trace_honours;              /* the client's trace context is trusted */
     uint32_t trace_sample;           /* in 1/10,000 */
     struct access_names log_headers; /* logged as well */
     struct access_names log_hidden_query, log_hidden_headers, log_hidden_cookies;
-    /* Headers that say who calls, besides those known by id: of no client, on any route. In
-     * lower case; bit n of identity_sizes: one of n bytes, n % 64. */
+    /* Identity headers besides the built-in ones, in lower case. They are removed from
+     * client requests on every route. A name of n bytes sets bit n % 64 of
+     * identity_sizes. */
     struct access_names identity_headers;
     uint64_t identity_sizes;
-    bool watches_routes;                   /* some, for anomalies */
-    const struct cidr_set *never_ban;      /* wins over bans */
-    const struct cidr_set *const *allowed; /* by some addresses section: there bans end */
+    bool watches_routes;              /* some route has anomaly detection */
+    const struct cidr_set *never_ban; /* wins over bans */
+    const struct cidr_set *const
+        *allowed; /* all `addresses.allow` lists; they can exempt from bans */
     uint32_t allowed_count;
 };
 
-/* Pool thread; 10,000 routes take some 100 ms. The catalog has passed catalog_check; what
- * still cannot be compiled (a regex) is an error and the old snapshot stays. */
+/* Runs on the thread pool; 10,000 routes take about 100 ms. The catalog must have passed
+ * catalog_check(). If something still fails to compile, such as a regex, this returns an
+ * error and the previous runtime config stays in use. */
 enum result runtime_config_compile(const struct catalog *catalog,
                                    const struct compile_options *options,
                                    struct runtime_config **ret_snapshot, struct error *err);
-/* Any thread. NULL is fine. */
+/* Any thread. Both accept NULL. */
 struct runtime_config *runtime_config_ref(struct runtime_config *runtime);
 void runtime_config_unref(struct runtime_config *runtime);
-/* Frees at once: only for who was called by on_unused. */
+/* Frees it immediately. Only for the receiver of on_unused. */
 void runtime_config_dispose(struct runtime_config *runtime);
 
 uint64_t runtime_config_revision(const struct runtime_config *runtime);
@@ -490,29 +498,29 @@ uint32_t runtime_config_service_count(const struct runtime_config *runtime);
 const struct target_service *runtime_config_service_at(const struct runtime_config *runtime,
                                                        uint32_t number);
 struct health_state *runtime_config_health_state(const struct runtime_config *runtime);
-/* NULL: nothing is relayed, neither way. */
+/* NULL: relaying is off in both directions. */
 const struct runtime_config_relay *
 runtime_config_relay(const struct runtime_config *runtime);
-/* How the way out of this node's region is watched (resilience/breaker/egress_breaker.h).
- */
+/* The rules of the region's egress breaker (resilience/breaker/egress_breaker.h). */
 const struct breaker_rules *runtime_config_path_rules(const struct runtime_config *runtime);
-/* Some rateLimit is counted by all nodes together. */
+/* Whether any rateLimit is counted across nodes. */
 bool runtime_config_shares_rates(const struct runtime_config *runtime);
 struct slice runtime_config_node_name(const struct runtime_config *runtime);
 struct slice runtime_config_node_region(const struct runtime_config *runtime);
 struct slice runtime_config_node_zone(const struct runtime_config *runtime);
 const struct runtime_config_settings *
 runtime_config_settings(const struct runtime_config *runtime);
-/* What was compiled but will not do as it says, for the log: "Route/hello: …". */
+/* Warnings about settings that will not work as written, for the log: "Route/hello: …". */
 uint32_t runtime_config_warning_count(const struct runtime_config *runtime);
 struct slice runtime_config_warning_at(const struct runtime_config *runtime,
                                        uint32_t number);
 
-/* A hint: a call to this host is about to be routed; memory is fetched meanwhile. */
+/* Prefetches routing data for a request to `host`. */
 void runtime_config_expect(const struct runtime_config *runtime, struct slice host);
 
-/* Returns the plan of a call, or NULL: no_route (or method_not_allowed when *ret_allowed !=
- * 0: bits of the methods that would have matched). Borrowed: valid while pinned. */
+/* Returns the plan for a request, valid while the runtime config is pinned. NULL means
+ * no_route, or method_not_allowed if *ret_allowed has the bits of methods that would
+ * match. */
 const struct plan *runtime_config_plan(const struct runtime_config *runtime,
                                        const struct route_query *query,
                                        uint32_t *ret_allowed);
@@ -531,9 +539,9 @@ static inline struct slice route_query_sent_path(const struct route_query *query
     return query->sent_path.data != NULL ? query->sent_path : query->path;
 }
 
-/* The plan of a connection of TLS that a Listener of mode tls-passthrough hands on, by the
- * name it asks for, in lower case; empty: none, which only Routes without hosts take. Such
- * Routes match by hosts and listeners alone, see router_takes_bytes. NULL: none. */
+/* Returns the plan for a connection to a tls-passthrough Listener, or NULL. `name` is the
+ * SNI in lower case. An empty name matches only Routes without hosts. Such Routes match by
+ * hosts and listeners alone: see router_takes_bytes(). */
 const struct plan *
 runtime_config_plan_of_name(const struct runtime_config *runtime,
                             const struct runtime_config_listener *listener,
@@ -547,22 +555,23 @@ struct template_vars {
     const struct route_query *query;
     struct slice request_id, client_ip, scheme, service;
     struct slice cert_subject; /* of the client's certificate */
-    struct slice consumer; /* who calls (principal.h); empty: his address stands for him */
-    const struct jwt *jwt; /* his token; NULL: none */
+    struct slice consumer; /* the client's identity (principal.h); empty: use its address */
+    const struct jwt *jwt; /* the client's token; NULL: none */
     struct slice captures[10];
     unsigned capture_count;
 };
 struct slice template_expand(const struct template *template,
                              const struct template_vars *vars, struct arena *arena);
-/* How values stand in a body, by its content-type, so that a client cannot write markup. */
+/* How values are escaped in a body, by content type, so that a client cannot inject
+ * markup. */
 enum body_quoting { BODY_UNTYPED, BODY_MARKUP, BODY_JSON, BODY_PLAIN };
 /* The body of a plan that has a `body_template`, in the arena. data NULL: out of memory. */
 struct slice plan_body(const struct plan *plan, const struct template_vars *vars,
                        struct arena *arena);
-/* Where a redirect leads. */
+/* Returns the Location of a redirect. */
 struct slice plan_redirect_location(const struct plan *plan,
                                     const struct template_vars *vars, struct arena *arena);
-/* What `rewrite.host` becomes; data NULL: no host, by what the client said. */
+/* Expands `rewrite.host`. The data is NULL if the client's values make no valid host. */
 struct slice plan_rewrite_host(const struct plan *plan, const struct template_vars *vars,
                                struct arena *arena);
 /* Returns the target for the upstream: the path and query of vars->query, after `rewrite`.
@@ -571,8 +580,8 @@ struct slice plan_rewrite_host(const struct plan *plan, const struct template_va
 struct slice plan_rewrite_target(const struct plan *plan, struct template_vars *vars,
                                  struct arena *arena);
 
-/* Explain: the same search, told. Skipped: the other routes that come near, each with
- * why it is not the one. Walks all routes: for the admin API. */
+/* The result of routing for `gwctl explain`: the plan, and the similar routes that were
+ * skipped, each with the reason. It scans all routes, so it is only for the admin API. */
 struct explain_skip {
     struct slice route;
     char why[96];
@@ -585,8 +594,8 @@ struct explain_route {
 void runtime_config_explain(const struct runtime_config *runtime,
                             const struct route_query *query,
                             struct explain_route *ret_explained);
-/* The same of a connection to a Listener that relays bytes; `name`: the one asked for by
- * TLS, which only mode tls-passthrough looks at. */
+/* Explains a connection to a tcp or tls-passthrough Listener. `name` is the SNI, which only
+ * tls-passthrough uses. */
 void runtime_config_explain_bytes(const struct runtime_config *runtime,
                                   const struct runtime_config_listener *listener,
                                   struct slice name, struct explain_route *ret_explained);

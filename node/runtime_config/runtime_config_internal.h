@@ -1,4 +1,5 @@
-/* Inside a snapshot: shared by what compiles it and what reads it. */
+/* The layout of a runtime config and the compiler's steps. Private to this folder. Only the
+ * compiling thread writes these structures. */
 #ifndef GW_NODE_RUNTIME_CONFIG_RUNTIME_CONFIG_INTERNAL_H
 #define GW_NODE_RUNTIME_CONFIG_RUNTIME_CONFIG_INTERNAL_H
 
@@ -17,7 +18,7 @@ struct path_regex {
 
 struct runtime_config {
     atomic_uint references;
-    struct arena arena; /* owns all below, but for patterns and the board's slots */
+    struct arena arena; /* owns all below, except patterns and health slots */
     uint64_t revision;
     struct slice node_name, node_region, node_zone;
     struct runtime_config_settings settings;
@@ -26,8 +27,8 @@ struct runtime_config {
     uint32_t service_count;
     struct runtime_config_listener *listeners; /* by name */
     uint32_t listener_count;
-    /* Listeners with the same policies share the plans of a route; the last class
-     * is that of a call without a listener. */
+    /* Listeners with the same policies share the plans of a route; the last class is that
+     * of a request without a listener. */
     uint32_t *listener_classes; /* by number */
     uint32_t class_count;
     struct router_route *routes; /* by name */
@@ -40,12 +41,12 @@ struct runtime_config {
     /* The routes with reserved characters decoded. NULL: none has an escaped one. */
     const struct router_route *decoded_routes;
     struct router *decoded_router;
-    struct router *names; /* of those for tls-passthrough; NULL: no such Listener */
+    struct router *names; /* the SNI router; NULL: no tls-passthrough Listener */
 
     struct breaker_rules path_rules;
     bool shares_rates;
     struct runtime_config_relay *relay; /* NULL: none */
-    struct health_state *health_state;  /* borrowed; outlives all snapshots */
+    struct health_state *health_state;  /* borrowed; outlives all runtime configs */
     struct health_slot **slots;
     size_t slot_count, slot_capacity;
     struct pattern **patterns; /* owned */
@@ -59,23 +60,23 @@ struct runtime_config {
     struct key_set *key_sets; /* by name, each with a reference to its keys */
     uint32_t key_set_count;
 
-    const struct compile_tls *tls; /* borrowed; outlives all snapshots */
+    const struct compile_tls *tls; /* borrowed; outlives all runtime configs */
     void (*on_unused)(void *context, struct runtime_config *runtime);
     void *context;
 };
 
-/* What a compile carries along. */
+/* The state of one compilation. */
 struct compile {
     struct runtime_config *runtime;
     const struct catalog *catalog;
     const struct compile_options *options;
     const struct resource **class_listeners; /* one of each class; NULL: none */
     struct arena scratch;
-    const struct consumers *consumers;        /* NULL: no Policy asks who calls */
+    const struct consumers *consumers;        /* NULL until the Consumers are compiled */
     struct table addresses;                   /* addresses sections so far, by name */
     struct table secrets;                     /* secret headers that were opened so far */
     struct slice subject;                     /* "Route/hello", for warnings */
-    const struct target_watch *watch;         /* of the Service before */
+    const struct target_watch *watch;         /* of the previous Service */
     const struct filter_chain *shared_chains; /* see struct filter_compile */
 };
 
@@ -84,14 +85,15 @@ void compile_warn(struct compile *compile, const char *format, ...)
 /* compile_secret.c: the hook `secret_header` of struct policy_compile. */
 bool compile_secret_header(void *context, const struct resource *resource, bool is_added,
                            const struct pair *pair, const struct template **ret_value);
-/* A pattern that the snapshot owns. */
+/* A pattern that the runtime config owns. */
 enum result compile_pattern(struct compile *compile, struct slice text,
                             const struct pattern **ret_pattern, struct error *err);
 /* The same for a regex that is matched against the normal form of paths. */
 enum result compile_path_pattern(struct compile *compile, struct slice text,
                                  const struct pattern **ret_pattern, struct error *err);
 struct bulkhead_limits compile_bulkhead(const struct bulkhead_spec *spec);
-/* compile_dns.c: one as configured, or as though; `dns` is the name it was found by. */
+/* compile_dns.c: a configured or discovered endpoint. `dns` is the name that resolved to
+ * it. */
 struct compile_endpoint {
     struct endpoint_spec spec;
     struct slice dns;
@@ -101,10 +103,11 @@ struct compile_endpoint {
 struct compile_endpoint *compile_endpoints(struct compile *compile,
                                            const struct service_spec *spec,
                                            size_t *ret_count);
-/* What it asks DNS for. False: out of memory. */
+/* Copies the Service's DNS names. False: out of memory. */
 bool compile_dns_names(struct compile *compile, const struct service_spec *spec,
                        struct target_service *service);
-/* compile_health.c; its endpoints are compiled. False: out of memory. */
+/* compile_health.c: call it after the Service's endpoints are compiled. False: out of
+ * memory. */
 bool compile_watch(struct compile *compile, const struct service_spec *spec,
                    uint64_t revision, struct target_service *service);
 /* compile_quotas.c; false: out of memory. */
@@ -124,7 +127,7 @@ enum result compile_open(void *context, const struct resource *resource, const c
 bool compile_note(void *context, enum policy_note note, struct slice name);
 enum result compile_guard(struct compile *compile, const struct policy_set *set,
                           struct plan *plan, struct error *err);
-/* A slot of the board that the snapshot holds. */
+/* Returns a health state slot. The runtime config holds the reference. */
 enum result compile_slot(struct compile *compile, struct slice key,
                          struct health_slot **ret_slot, struct error *err);
 /* route_keys.c: after the plans of Routes and Listeners. */
@@ -135,14 +138,14 @@ enum result compile_locality(struct compile *compile, struct error *err);
 bool compile_is_in_region(const struct compile *compile, struct slice region);
 /* compile_relay.c: after services and routes. */
 enum result compile_relay(struct compile *compile, struct error *err);
-/* By place in the catalog's lists. */
+/* Each compiles all resources of its kind, in catalog order. */
 enum result compile_services(struct compile *compile, struct error *err);
 enum result compile_listeners(struct compile *compile, struct error *err);
 enum result compile_routes(struct compile *compile, struct error *err);
 /* Copies the hosts of `match` into `route`, in the form that requests have them. */
 enum result compile_hosts(struct compile *compile, const struct route_match *match,
                           struct router_route *route, struct error *err);
-/* The plan of a route for one class of listeners, whose policies are added. */
+/* Compiles a route's plan without its policies, which depend on the class of listeners. */
 enum result compile_plan(struct compile *compile, const struct resource *resource,
                          const struct router_route *route, struct plan *ret_plan,
                          struct error *err);

@@ -1,3 +1,4 @@
+/* Keeps the first UNREADABLE_MAX read failures, and adds a warning for each failure. */
 #include "node/runtime_config/unreadable.h"
 
 #include "node/runtime_config/runtime_config_internal.h"

@@ -1,11 +1,11 @@
 /* Response bodies and secret headers that this node could not read when it compiled a
- * snapshot. Their routes fail, and `doctor` reports why. */
+ * runtime config. Their routes fail, and `doctor` reports why. */
 #ifndef GW_NODE_RUNTIME_CONFIG_UNREADABLE_H
 #define GW_NODE_RUNTIME_CONFIG_UNREADABLE_H
 
 #include "base/slice.h"
 
-#define UNREADABLE_MAX 16 /* listed per snapshot; the log has more */
+#define UNREADABLE_MAX 16 /* listed per runtime config; the log has more */
 
 struct compile;
 struct runtime_config;
@@ -19,7 +19,7 @@ struct unreadable {
 /* Records and logs it for the compile's subject. */
 void unreadable_note(struct compile *compile, bool is_secret, const char *field,
                      const char *cause);
-/* Borrowed from the snapshot. NULL after the last. */
+/* Borrowed from the runtime config. NULL after the last. */
 const struct unreadable *unreadable_at(const struct runtime_config *runtime,
                                        uint32_t index);
 

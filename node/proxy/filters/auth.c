@@ -1,7 +1,6 @@
-/* Each way that the Policy asks for is tried, and what came of it weighed: with `require:
- * any` one good credential is enough, whatever else was sent; wrong ones are never as good
- * as none. Two that are good but of different Consumers are somebody who is not what he
- * says. */
+/* Tries each authentication method that the Policy enables, and combines the results. With
+ * `require: any`, one valid credential is enough. An invalid credential is never treated as
+ * a missing one. Valid credentials of two different Consumers are rejected. */
 #include "node/proxy/filters/auth.h"
 
 #include "http/field_lines.h"
@@ -95,7 +94,7 @@ bool auth_recall(struct worker *worker, const uint8_t hash[AUTH_HASH], struct ar
     return true;
 }
 
-/* ---- all ways ---- */
+/* ---- authentication ---- */
 
 static enum reason weigh(const struct auth_ctx *auth_ctx, const unsigned counts[PROOFS])
 {
@@ -127,7 +126,7 @@ static enum reason authenticate(struct auth_ctx *auth_ctx)
     if (auth_ctx->auth->cert != NULL)
         counts[auth_method_by_certificate(auth_ctx)]++;
     const unsigned bad_before_password = counts[AUTH_METHOD_BAD];
-    /* What costs most comes last, and only where it can change something. */
+    /* The expensive methods run last, and only if they can change the result. */
     if (auth_ctx->auth->asks_password && !auth_ctx->has_conflict &&
         (auth_ctx->auth->needs_all ? counts[AUTH_METHOD_BAD] == 0
                                    : counts[AUTH_METHOD_GOOD] == 0))
@@ -152,7 +151,8 @@ static enum reason authenticate(struct auth_ctx *auth_ctx)
     return auth_ctx->is_asked ? REASON_NONE : weigh(auth_ctx, counts);
 }
 
-/* What the token says, for the upstream. A claim that no header can carry is not there. */
+/* Adds the token's claims as upstream headers. Skips a claim that is not a valid header
+ * value. */
 static bool tell_claims(struct auth_ctx *auth_ctx, struct http_message *message)
 {
     const struct jwt_plan *plan = auth_ctx->auth->jwt;
@@ -182,7 +182,8 @@ static bool tell_taken(struct http_message *message, struct slice taken)
     return true;
 }
 
-/* What goes on: without what ends here, and with who he is. */
+/* Rewrites the request for the upstream: removes the credentials that end at the gateway,
+ * and adds the identity headers. */
 static bool introduce(struct auth_ctx *auth_ctx)
 {
     unsigned claims =
@@ -215,7 +216,7 @@ static bool introduce(struct auth_ctx *auth_ctx)
            message_add(message, SLICE("x-consumer-groups"), principal->known->group_list);
 }
 
-/* ---- who may ---- */
+/* ---- authorization ---- */
 
 static enum reason refusal_by(const struct authorize_plan *plan,
                               const struct authorize_call *call,

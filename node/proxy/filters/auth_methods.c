@@ -1,5 +1,5 @@
-/* What one credential shows. Of two of a kind the upstream might take the other one for
- * good, so they are none. */
+/* Checks each kind of credential. Two credentials of the same kind are invalid, because the
+ * upstream might trust the one that was not checked. */
 #include "node/proxy/filters/auth_methods.h"
 
 #include "http/fields.h"
@@ -13,10 +13,11 @@ static void remove_header(struct auth_ctx *auth_ctx, struct slice name)
     if (auth_ctx->gone_count < GONE_MAX)
         auth_ctx->gone[auth_ctx->gone_count++] = name;
     else
-        auth_ctx->has_conflict = true; /* cannot be: there are fewer ways */
+        auth_ctx->has_conflict = true; /* unreachable: there are fewer methods */
 }
 
-/* AUTH_METHOD_BAD: he is disabled, or somebody else than he said before. */
+/* Returns AUTH_METHOD_BAD if the Consumer is disabled, or if an earlier credential
+ * identified another one. */
 static enum auth_method recognise(struct auth_ctx *auth_ctx,
                                   const struct consumer *consumer)
 {
@@ -34,8 +35,8 @@ static enum auth_method recognise(struct auth_ctx *auth_ctx,
     return AUTH_METHOD_GOOD;
 }
 
-/* What is wrong and yet goes on might be believed by the upstream, since it came through
- * here: then no other credential makes it good. */
+/* The upstream might trust an invalid credential that the gateway forwards. The request is
+ * then rejected even if another credential is valid. */
 static enum auth_method goes_on_unproven(struct auth_ctx *auth_ctx, bool is_forwarded)
 {
     auth_ctx->has_conflict |= is_forwarded;
@@ -74,8 +75,8 @@ static struct slice decode(struct arena *arena, struct slice text)
     return slice_of(out, out == NULL ? 0 : size);
 }
 
-/* Takes the parameter's value out of the query, unless `stays`. The last one counts where
- * several are: *ret_count says how many. False: out of memory. */
+/* Reads a query parameter and removes it, unless `stays`. If it is repeated, returns the
+ * last value; *ret_count has the number. False: out of memory. */
 static bool take_parameter(struct auth_ctx *auth_ctx, struct slice wanted, bool stays,
                            struct slice *ret_value, unsigned *ret_count)
 {
@@ -145,7 +146,7 @@ enum auth_method auth_method_by_key(struct auth_ctx *auth_ctx)
         value = header->value;
         count += message_find(message, plan->header, header) == NULL ? 1 : 2;
     }
-    /* Of two keys the upstream might take the other one for his. */
+    /* Two keys are invalid: the upstream might trust the unchecked one. */
     if (count == 0)
         return AUTH_METHOD_NONE;
     enum auth_method proof = count > 1 ? AUTH_METHOD_BAD : check_key(auth_ctx, value);
@@ -154,7 +155,7 @@ enum auth_method auth_method_by_key(struct auth_ctx *auth_ctx)
 
 /* ---- tokens ---- */
 
-/* "Bearer TOKEN" (RFC 6750 §2.1). False: it is something else, and none of ours. */
+/* Strips "Bearer " (RFC 6750 §2.1). False: the value has another scheme. */
 static bool take_bearer(struct slice *value)
 {
     if (value->size < 7 || !slice_equal_nocase(slice_sub(*value, 0, 7), SLICE("Bearer ")))
@@ -163,7 +164,8 @@ static bool take_bearer(struct slice *value)
     return true;
 }
 
-/* Two tokens are none: the upstream might take the other one. */
+/* Returns the number of tokens. Two are invalid: the upstream might trust the unchecked
+ * one. */
 static unsigned find_token(struct auth_ctx *auth_ctx, const struct jwt_plan *plan,
                            struct slice *ret_token)
 {
@@ -195,7 +197,8 @@ static unsigned find_token(struct auth_ctx *auth_ctx, const struct jwt_plan *pla
     return count;
 }
 
-/* By its signature, which costs some fifty times its hash: so that is looked up first. */
+/* Verifying the signature costs about fifty times as much as hashing the token, so the
+ * cache is checked first. */
 static enum jwt_result verify(struct auth_ctx *auth_ctx, const struct jwt *jwt,
                               const struct key_set *keys)
 {
@@ -243,7 +246,7 @@ static enum jwt_result judge(struct auth_ctx *auth_ctx, const struct jwt_plan *p
     return result == JWT_OK ? jwt_check(jwt, &plan->rules, auth_ctx->wall_ms) : result;
 }
 
-/* The Consumer who has this subject, else the subject. */
+/* Identifies the client as the Consumer with this subject, or else by the subject. */
 static enum auth_method name_bearer(struct auth_ctx *auth_ctx, const struct jwt *jwt)
 {
     const struct scan_value *claim = jwt_claim(jwt, SLICE("sub"));
@@ -309,7 +312,7 @@ static enum auth_method look_up(struct auth_ctx *auth_ctx, enum credential_kind 
                                       : recognise(auth_ctx, credential->consumer);
 }
 
-/* The handshake has seen to it that an authority of the Listener signed it. */
+/* The TLS handshake has already verified the certificate against the Listener's CAs. */
 enum auth_method auth_method_by_certificate(struct auth_ctx *auth_ctx)
 {
     const struct client_cert *client_cert = auth_ctx->client_cert;
@@ -339,7 +342,8 @@ enum auth_method auth_method_by_certificate(struct auth_ctx *auth_ctx)
 
 /* ---- passwords ---- */
 
-/* "Basic BASE64" (RFC 7617), once. False: there is none. */
+/* Parses "Basic BASE64" (RFC 7617). False: there is no such header. The data of *ret_pair
+ * is NULL if the header is repeated or invalid. */
 static bool take_basic(struct auth_ctx *auth_ctx, struct slice *ret_pair)
 {
     const struct http_header *header =

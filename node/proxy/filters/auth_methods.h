@@ -1,5 +1,6 @@
-/* The ways to say who one is, each asked of one call: for auth.c, which weighs what comes
- * of them. The thread that owns the desk. */
+/* The authentication methods: API key, JWT, client certificate, password and forward
+ * authentication. Each checks one request, and auth.c combines the results. Only the thread
+ * that owns the auth_state may call them. */
 #ifndef GW_NODE_PROXY_FILTERS_AUTH_METHODS_H
 #define GW_NODE_PROXY_FILTERS_AUTH_METHODS_H
 
@@ -7,9 +8,9 @@
 #include "node/proxy/filters/auth.h"
 #include "pki/sha256.h"
 
-#define GONE_MAX 4u /* headers that end here */
+#define GONE_MAX 4u /* credential headers to remove */
 
-/* A token whose signature was good, by this set of keys. */
+/* A cached token whose signature was verified with this key set. */
 struct seen_token {
     uint64_t keys;            /* 0: none */
     const struct jwk *signer; /* of that set */
@@ -29,25 +30,25 @@ struct told {
 
 struct auth_state {
     struct sha256 sha256;
-    struct told told[TOLD];              /* by hash; the later one stays */
-    struct seen_token seen[SEEN_TOKENS]; /* by hash; the later one stays */
+    struct told told[TOLD];              /* by hash; a collision replaces the entry */
+    struct seen_token seen[SEEN_TOKENS]; /* by hash; a collision replaces the entry */
 };
 
 enum auth_method {
     AUTH_METHOD_NONE,
     AUTH_METHOD_GOOD,
     AUTH_METHOD_BAD,
-    AUTH_METHOD_ASKED /* not known yet */,
+    AUTH_METHOD_ASKED /* the result is pending */,
     PROOFS
 };
 
-/* One call being asked. */
+/* The state of authenticating one request. */
 struct auth_ctx {
-    struct exchange *exchange; /* NULL: one that is only thought of; nobody else is asked */
+    struct exchange *exchange; /* NULL: a dry run, without password checks or subrequests */
     struct arena *arena;
     struct auth_state *state;              /* NULL: out of memory */
-    const struct client_cert *client_cert; /* NULL: he shows no certificate */
-    struct slice *detail;                  /* for why he is refused */
+    const struct client_cert *client_cert; /* NULL: no client certificate */
+    struct slice *detail;                  /* receives the cause of a rejection */
     const struct auth_plan *auth;
     struct route_query *query;
     const struct template_vars *vars;
@@ -57,27 +58,28 @@ struct auth_ctx {
     struct slice cookies; /* likewise, for the client */
     const struct forward_auth_answer
         *denial;                 /* of the auth service, for the client; or NULL */
-    struct slice gone[GONE_MAX]; /* names of headers */
+    struct slice gone[GONE_MAX]; /* names of headers to remove */
     unsigned gone_count;
     uint64_t wall_ms;
-    bool is_asked; /* it is not known yet */
+    bool is_asked; /* the result is pending */
     bool has_conflict;
     bool is_disabled; /* a credential is that of a disabled Consumer */
     bool lacks_scope;
     bool is_overloaded;
     bool is_unchecked; /* an auth service or key source could not decide */
-    bool is_forbidden; /* by who was asked */
+    bool is_forbidden; /* by the auth service */
 };
 
-/* Of the worker; NULL: out of memory. */
+/* Returns the worker's caches. NULL: out of memory. */
 struct auth_state *auth_state_of(struct worker *worker);
 
 enum auth_method auth_method_by_key(struct auth_ctx *auth_ctx);
 enum auth_method auth_method_by_token(struct auth_ctx *auth_ctx);
 enum auth_method auth_method_by_certificate(struct auth_ctx *auth_ctx);
-/* AUTH_METHOD_ASKED: the exchange resumes once it is known; the same of a Service. */
+/* AUTH_METHOD_ASKED: the exchange resumes once the result is known. The same holds for
+ * auth_method_by_service(). */
 enum auth_method auth_method_by_password(struct auth_ctx *auth_ctx);
-/* It is not looked at, but goes no further. */
+/* Removes basic credentials from the request without checking them. */
 void auth_method_drop_password(struct auth_ctx *auth_ctx);
 enum auth_method auth_method_by_service(struct auth_ctx *auth_ctx);
 

@@ -1,5 +1,6 @@
-/* A trusted proxy that tells nobody's address is many clients: its failures are not booked.
- * What is refused for a ban is not booked either, or no ban would ever end. */
+/* A trusted proxy that forwards no client address stands for many clients, so its failures
+ * are not counted. Requests rejected by a ban are not counted either, or no ban would
+ * end. */
 #include "node/proxy/filters/ban.h"
 
 #include "node/proxy/balancer/breaker_track.h"

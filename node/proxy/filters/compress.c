@@ -1,7 +1,6 @@
-/* Every read from the upstream ends with a flush: dearer by a few bytes, and event
- * streams stay streams. What is compressed has no length known before, so it goes
- * in chunks; its strong ETag becomes a weak one (RFC 9110 §8.8.3.3), and ranges of
- * it are not offered. */
+/* The compressor is flushed after every read from the upstream. That costs a few bytes, and
+ * keeps event streams flowing. A compressed response has no known length, so it is chunked.
+ * A strong ETag becomes weak (RFC 9110 §8.8.3.3), and ranges are not offered. */
 #include "node/proxy/filters/compress.h"
 
 #include "http/coding.h"
@@ -46,8 +45,8 @@ static bool accepts_gzip(const struct http_message *request)
     return false;
 }
 
-/* A digest is of the bytes as they came, or as they would be without a coding (RFC 9530),
- * and nobody could check it any more. */
+/* A digest covers the uncompressed bytes (RFC 9530), so a client could not verify it after
+ * compression. */
 static bool has_digest(const struct http_message *answer)
 {
     static const struct slice names[] = {
@@ -141,7 +140,7 @@ static bool on_response(struct filter_ctx *ctx, const struct http_message *answe
         if (etag.data == NULL)
             return false;
     }
-    /* HEAD says what GET would, and so no length (RFC 9110 §8.6). */
+    /* HEAD gets the headers of GET, so it has no length either (RFC 9110 §8.6). */
     exchange->hides_length = true;
     if (!is_head) {
         compression->level = compress->level;
@@ -171,7 +170,7 @@ static void on_release(struct filter_ctx *ctx)
     compression->gzip = NULL;
 }
 
-/* One chunk, with the head before and the end behind it, if it is time for those. */
+/* Sends one chunk, with the response head if it is unsent and the end if `is_last`. */
 static enum conn_result send_chunk(struct exchange *exchange, struct slice *head,
                                    struct slice bytes, bool is_last)
 {
@@ -190,8 +189,8 @@ static enum conn_result send_chunk(struct exchange *exchange, struct slice *head
     return downstream_send(exchange->downstream, &send_vec);
 }
 
-/* Compresses behind the *filled bytes of the buffer; sends when it is full, or at a
- * flush or the end. */
+/* Appends compressed data after the first *filled bytes of the buffer. Sends the buffer
+ * when it is full, at a flush and at the end. */
 static enum body_stream_result send_all(struct filter_ctx *ctx, struct slice *head,
                                         struct slice input, enum gzip_flush flush,
                                         size_t *filled)

@@ -11,7 +11,7 @@
 #define REQUEST_METHOD  SLICE("access-control-request-method")
 #define REQUEST_HEADERS SLICE("access-control-request-headers")
 
-/* An empty value takes the header away. */
+/* An empty value removes the header. */
 static void change(struct exchange *exchange, struct slice name, struct slice value)
 {
     if (value.size == 0)

@@ -82,8 +82,8 @@ static bool read_approval(struct forward_auth *forward_auth,
     return keep_lines(exchange, &out, &forward_auth->answer.cookies);
 }
 
-/* Framing and the gateway's own headers are written anew. What `take` names is meant for
- * the upstream alone. */
+/* The gateway writes framing and its own headers itself. The headers in `take` are only for
+ * the upstream. */
 static bool goes_to_client(const struct forward_plan *plan,
                            const struct http_header *header)
 {
@@ -108,7 +108,7 @@ static bool read_denial(struct forward_auth *forward_auth,
     const bool is_redirect = message->status < 400;
     struct h1_write out;
 
-    /* A 3xx that leads nowhere is of no use to the client, which gets a 401. */
+    /* A 3xx without a Location is useless to the client, which gets a 401. */
     if (is_redirect &&
         (message->status == 304 || message_find(message, SLICE("location"), NULL) == NULL))
         return true;
@@ -301,7 +301,7 @@ static bool write_fields(struct forward_auth *forward_auth, const struct route_q
            keep_lines(forward_auth->exchange, &out, &forward_auth->fields);
 }
 
-/* Hashes the subrequest, and the settings that say what is kept of its response. */
+/* Hashes the subrequest, and the settings that select what is kept of its response. */
 static bool make_cache_key(struct forward_auth *forward_auth)
 {
     const struct forward_plan *plan = forward_auth->plan;

@@ -32,7 +32,7 @@ struct forward_auth_answer {
 };
 
 /* After FORWARD_AUTH_PENDING, exchange_resume follows, and the same call returns the
- * answer. */
+ * decision. */
 const struct forward_auth_answer *forward_auth_ask(struct exchange *exchange,
                                                    const struct forward_plan *plan,
                                                    const struct route_query *query,

@@ -62,7 +62,7 @@ static const struct plan *current_plan(const struct exchange *exchange,
         return NULL;
     if (listener->tcp != NULL)
         return listener->tcp;
-    /* If the old snapshot gives another route, a head that was not kept decided. */
+    /* If the old runtime config gives another route, a head that was not kept decided. */
     if (exchange->grant != NULL && exchange->grant->has_target &&
         (exchange->grant->head != NULL ||
          route_again(exchange, old, runtime_config_listener_named(old, name)) ==
@@ -95,7 +95,7 @@ static void reject(struct recheck *recheck, enum revocation_cause cause)
 }
 
 /* A credential belonged to the Consumer `was` and belongs to `is`. Either may be NULL. The
- * upstream was told the Consumer's name, so the credential must keep it. */
+ * upstream received the Consumer's name, so the credential must keep it. */
 static bool check_owner(struct recheck *recheck, const struct consumer *was,
                         const struct consumer *is)
 {

@@ -22,7 +22,7 @@
 struct mirror {
     struct subrequest subrequest;
     struct worker_config *serving; /* pinned */
-    struct bulkhead_state *gate;   /* in which it holds a place; NULL: none */
+    struct bulkhead_state *gate;   /* in which it holds a slot; NULL: none */
     struct mirror *next_free;
     struct list_link link; /* of the worker's, once sent */
     struct peer peer;      /* the client's addresses, for the PROXY protocol */

@@ -246,7 +246,7 @@ static struct job *find_job(struct password_checker *checker, const uint8_t key[
     return NULL;
 }
 
-/* Returns NULL if the queue has no room for this job, or there is no memory. */
+/* Returns NULL if the full queue rejects this job, or when out of memory. */
 static struct job *add_job(struct password_checker *checker,
                            const struct exchange *exchange,
                            const struct password_query *query, const uint8_t key[AUTH_HASH])

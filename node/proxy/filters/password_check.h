@@ -23,8 +23,7 @@ enum password_state {
 struct password_query {
     struct slice user, password;
     struct slice hash;
-    bool
-        is_decoy; /* the user is unknown: spend the time, and reject whatever comes of it */
+    bool is_decoy; /* the user is unknown: spend the time, but always reject */
     struct slice client_ip;
 };
 

@@ -1,5 +1,6 @@
-/* Finds the client's keys and tells it the result. Usage is counted in the usage table. A
- * strict limit is decided by its owner instead, and the table only records it. */
+/* Checks a request against its rate limits and sets the RateLimit headers. Usage is counted
+ * in the usage table. A strict limit is decided by its owner instead, and the table only
+ * records it. */
 #include "node/proxy/filters/rate_limit.h"
 
 #include "base/time.h"
@@ -48,7 +49,7 @@ uint64_t rate_key(const struct rate_limit_plan *limit, const struct exchange *ex
     return client_key(limit, exchange, vars, NULL);
 }
 
-/* Whole seconds, upwards: earlier would be in vain. */
+/* Rounds up to whole seconds, because an earlier retry would be rejected. */
 static uint64_t seconds_of(uint64_t ns)
 {
     return (ns + 999999999u) / 1000000000u;
@@ -92,7 +93,7 @@ struct asked {
     bool is_dry_run;
     bool has_no_share; /* the region's quotaShare is 0% */
     struct rate_answer answer;
-    bool should_wait; /* its owner has not answered yet */
+    bool should_wait; /* its owner has not replied yet */
 };
 
 struct decision {
@@ -171,7 +172,7 @@ static void ask(const struct exchange *exchange, const struct decision *decision
         asked->answer = quota_table_ask(&shared_counters->quotas, &rule, asked->owner_key,
                                         asked->rule.cost, time_boot_ms() * NS_IN_MS,
                                         &asked->should_wait);
-        /* That protocol does not say why a node has no grant. */
+        /* That protocol does not report why a node has no grant. */
         asked->answer.is_undecided =
             !asked->answer.is_admitted &&
             usage_table_ask(&shared_counters->usage, &asked->rule.own, asked->key,
@@ -232,7 +233,7 @@ static bool take_grant(const struct decision *decision, const struct asked *aske
 }
 
 /* False: another worker used up a limit meanwhile, and the table is unchanged. A dry run
- * that would have refused the request books nothing. */
+ * that would have rejected the request is not charged. */
 static bool book_all(const struct decision *decision)
 {
     struct usage_table *table = &decision->shared_counters->usage;
@@ -276,8 +277,8 @@ static void count_decisions(struct worker *worker, const struct decision *decisi
     count_evicted(worker);
 }
 
-/* Booking fails when another worker took the last tokens, and the next try then refuses.
- * Two limits of one request whose keys collide would fail every try. */
+/* Charging fails when another worker took the last tokens, and the next try then rejects
+ * the request. Two limits of one request whose keys collide would fail every try. */
 static void decide(struct exchange *exchange, struct decision *decision)
 {
     for (unsigned i = 0; i < BOOKING_TRIES; i++) {

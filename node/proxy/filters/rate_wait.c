@@ -1,4 +1,4 @@
-/* The health thread wakes all workers when an owner has answered (shared_zone.h). One
+/* The health thread wakes all workers when an owner has replied (shared_zone.h). One
  * deadline serves all requests: they may wait equally long, so the first is due first. */
 #include "node/proxy/filters/rate_wait.h"
 
@@ -6,7 +6,7 @@
 #include "node/proxy/forward/exchange_lifecycle.h"
 #include "node/proxy/worker/worker_internal.h"
 
-#define WAIT_MAX 8192u /* of a worker */
+#define WAIT_MAX 8192u /* per worker */
 
 static void on_due(struct deadline *deadline, uint64_t now_ms)
 {

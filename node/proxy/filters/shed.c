@@ -13,7 +13,7 @@ static bool depends_on_consumer(const struct plan *plan)
            guard->auth->consumers->has_tiers;
 }
 
-/* A request that this node would shed may go to another node that has less to do. */
+/* A request that this node would shed may be relayed to a less loaded node. */
 static enum filter_result check_node(struct filter_ctx *ctx)
 {
     struct exchange *exchange = ctx->exchange;
