@@ -98,8 +98,9 @@ static enum result compile_addresses(struct policy_compile *compile,
 const struct policy_type policy_addresses = {.name = "addresses",
                                              .compile = compile_addresses};
 
-const struct addresses_plan *addresses_refuse(const struct addresses_plan *const *plans,
-                                              uint32_t count, struct slice client_ip)
+const struct addresses_plan *
+addresses_find_denying(const struct addresses_plan *const *plans, uint32_t count,
+                       struct slice client_ip)
 {
     for (uint32_t i = 0; i < count; i++)
         if (!cidr_set_has_text(plans[i]->allow, client_ip) &&

@@ -63,7 +63,7 @@ static const struct key_set *key_set_of(const struct policy_compile *compile,
 static bool compile_places(struct policy_compile *compile, const struct auth_jwt *policy,
                            struct jwt_plan *plan)
 {
-    struct jwt_place *places =
+    struct jwt_source *places =
         arena_zalloc(compile->arena, (policy->from.count + 1) * sizeof *places);
 
     for (size_t i = 0; places != NULL && i < policy->from.count; i++) {

@@ -174,23 +174,23 @@ bool principal_has_scope(const struct principal *principal, struct slice scope,
 }
 
 static bool has_scope(const struct authorize_rule_plan *rule,
-                      const struct authorize_call *call)
+                      const struct authorize_call *request)
 {
     for (uint32_t i = 0; i < rule->scopes.count; i++)
-        if (principal_has_scope(call->principal, rule->scopes.items[i], call->arena))
+        if (principal_has_scope(request->principal, rule->scopes.items[i], request->arena))
             return true;
     return false;
 }
 
 static bool has_claims(const struct authorize_rule_plan *rule,
-                       const struct authorize_call *call)
+                       const struct authorize_call *request)
 {
-    const struct jwt *jwt = call->principal->jwt;
+    const struct jwt *jwt = request->principal->jwt;
 
     for (uint32_t i = 0; i < rule->claim_count; i++) {
         const struct scan_value *value =
             jwt == NULL ? NULL : jwt_claim(jwt, rule->claims[i].name);
-        if (value == NULL || !jwt_says(value, rule->claims[i].value, call->arena))
+        if (value == NULL || !jwt_says(value, rule->claims[i].value, request->arena))
             return false;
     }
     return true;
@@ -215,35 +215,35 @@ static bool has_method(const struct authorize_rule_plan *rule, struct slice meth
 }
 
 /* Whether the rule matches, apart from its paths and methods. */
-static bool fits(const struct authorize_rule_plan *rule, const struct authorize_call *call,
-                 const struct cidr *address)
+static bool rule_matches(const struct authorize_rule_plan *rule,
+                         const struct authorize_call *request, const struct cidr *address)
 {
-    const struct consumer *known = call->principal->known;
+    const struct consumer *known = request->principal->known;
 
     return (rule->consumers.count == 0 ||
             (known != NULL && has(&rule->consumers, known->name))) &&
            (rule->certificates.count == 0 ||
-            (call->subject.size > 0 && has(&rule->certificates, call->subject))) &&
+            (request->subject.size > 0 && has(&rule->certificates, request->subject))) &&
            (rule->groups.count == 0 || has_group(&rule->groups, known)) &&
-           (rule->scopes.count == 0 || has_scope(rule, call)) && has_claims(rule, call) &&
-           (rule->source_count == 0 || is_from(rule, address));
+           (rule->scopes.count == 0 || has_scope(rule, request)) &&
+           has_claims(rule, request) && (rule->source_count == 0 || is_from(rule, address));
 }
 
 /* Upstreams serve HEAD with the handler for GET. So a rule that denies GET also denies
  * HEAD, unless an earlier rule allows that GET. A rule that allows GET does not allow HEAD.
  */
 static bool allows_reading(const struct authorize_plan *plan,
-                           const struct authorize_call *call, const struct cidr *address,
+                           const struct authorize_call *request, const struct cidr *address,
                            const struct reading *reading)
 {
-    bool follows_get = slice_equal_nocase(call->method, SLICE("HEAD"));
+    bool follows_get = slice_equal_nocase(request->method, SLICE("HEAD"));
 
     for (uint32_t i = 0; i < plan->rule_count; i++) {
         const struct authorize_rule_plan *rule = &plan->rules[i];
-        const bool is_listed = has_method(rule, call->method);
+        const bool is_listed = has_method(rule, request->method);
         if (!(is_listed || (follows_get && has_method(rule, SLICE("GET")))) ||
             (rule->paths.count > 0 && !is_below(&rule->paths, reading)) ||
-            !fits(rule, call, address))
+            !rule_matches(rule, request, address))
             continue;
         if (is_listed || !rule->allows)
             return rule->allows;
@@ -277,45 +277,48 @@ static bool start_decides_rules(const struct authorize_plan *plan, struct slice 
 enum { SOME_ALLOWED = 1, SOME_DENIED = 2 };
 
 /* Returns the decisions that the readings of the path get. */
-static unsigned decide(const struct authorize_plan *plan, const struct authorize_call *call)
+static unsigned decide(const struct authorize_plan *plan,
+                       const struct authorize_call *request)
 {
-    const unsigned own = plan->has_paths && !uri_path_is_plain(call->path)
-                             ? path_reading_steps(call->path)
+    const unsigned own = plan->has_paths && !uri_path_is_plain(request->path)
+                             ? path_reading_steps(request->path)
                              : 0;
     const unsigned all = own | plan->path_steps;
-    struct reading reading = {.path = call->path};
+    struct reading reading = {.path = request->path};
     struct cidr address;
 
-    if (!cidr_parse(call->client_ip, &address))
+    if (!cidr_parse(request->client_ip, &address))
         address.bits = 0;
     unsigned decisions =
-        allows_reading(plan, call, &address, &reading) ? SOME_ALLOWED : SOME_DENIED;
+        allows_reading(plan, request, &address, &reading) ? SOME_ALLOWED : SOME_DENIED;
     if (all == 0)
         return decisions;
     /* Only the request's own steps count towards the limit: the operator chose the rest. */
-    if (!path_reading_is_affordable(own, call->path.size))
-        return start_decides_rules(plan, call->path) ? decisions : decisions | SOME_DENIED;
-    char *buffer = arena_alloc(call->arena, call->path.size + plan->longest_path);
+    if (!path_reading_is_affordable(own, request->path.size))
+        return start_decides_rules(plan, request->path) ? decisions
+                                                        : decisions | SOME_DENIED;
+    char *buffer = arena_alloc(request->arena, request->path.size + plan->longest_path);
     if (buffer == NULL)
         return decisions | SOME_DENIED;
     for (unsigned steps = 0; (steps = path_reading_next(steps, all)) != 0;) {
-        reading = read_path(plan, call->path, steps, buffer);
+        reading = read_path(plan, request->path, steps, buffer);
         decisions |=
-            allows_reading(plan, call, &address, &reading) ? SOME_ALLOWED : SOME_DENIED;
+            allows_reading(plan, request, &address, &reading) ? SOME_ALLOWED : SOME_DENIED;
     }
     return decisions;
 }
 
-bool authorize_allows(const struct authorize_plan *plan, const struct authorize_call *call)
+bool authorize_allows(const struct authorize_plan *plan,
+                      const struct authorize_call *request)
 {
-    return decide(plan, call) == SOME_ALLOWED;
+    return decide(plan, request) == SOME_ALLOWED;
 }
 
 bool authorize_is_ambiguous(const struct authorize_plan *plan,
-                            const struct authorize_call *call)
+                            const struct authorize_call *request)
 {
-    return path_reading_steps(call->path) != 0 &&
-           decide(plan, call) == (SOME_ALLOWED | SOME_DENIED);
+    return path_reading_steps(request->path) != 0 &&
+           decide(plan, request) == (SOME_ALLOWED | SOME_DENIED);
 }
 
 bool authorize_paths_agree(const struct authorize_plan *plan, struct slice a,

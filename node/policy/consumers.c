@@ -21,8 +21,8 @@ struct building {
     struct table zones; /* see calendar_quota_compile */
 };
 
-static uint32_t first_place(const struct consumers *consumers, enum credential_kind kind,
-                            struct slice text)
+static uint32_t first_slot(const struct consumers *consumers, enum credential_kind kind,
+                           struct slice text)
 {
     return (uint32_t)hash_stable_seeded(text, kind) & (consumers->capacity - 1);
 }
@@ -37,12 +37,12 @@ static bool is_same(const struct credential *credential, enum credential_kind ki
 static void put(struct building *building, const struct credential *credential)
 {
     struct consumers *consumers = building->consumers;
-    uint32_t at = first_place(consumers, credential->kind, credential->text);
+    uint32_t at = first_slot(consumers, credential->kind, credential->text);
     bool is_ambiguous = false;
 
-    for (; consumers->places[at].text.data != NULL;
+    for (; consumers->slots[at].text.data != NULL;
          at = (at + 1) & (consumers->capacity - 1)) {
-        struct credential *other = &consumers->places[at];
+        struct credential *other = &consumers->slots[at];
         if (other->consumer == credential->consumer ||
             !is_same(other, credential->kind, credential->text))
             continue;
@@ -54,8 +54,8 @@ static void put(struct building *building, const struct credential *credential)
             building->warn(building->context, text);
         other->is_ambiguous = is_ambiguous = true;
     }
-    consumers->places[at] = *credential;
-    consumers->places[at].is_ambiguous = is_ambiguous;
+    consumers->slots[at] = *credential;
+    consumers->slots[at].is_ambiguous = is_ambiguous;
 }
 
 static uint64_t time_of(struct slice text, uint64_t otherwise)
@@ -246,9 +246,8 @@ struct consumers *consumers_build(struct arena *arena, const struct catalog *cat
     consumers->capacity = 2;
     while (consumers->capacity < 2 * count)
         consumers->capacity *= 2;
-    consumers->places =
-        arena_zalloc(arena, consumers->capacity * sizeof *consumers->places);
-    if (consumers->places == NULL)
+    consumers->slots = arena_zalloc(arena, consumers->capacity * sizeof *consumers->slots);
+    if (consumers->slots == NULL)
         return NULL;
     bool is_built = true;
     table_init(&building.zones);
@@ -264,11 +263,11 @@ const struct credential *consumers_find(const struct consumers *consumers,
                                         enum credential_kind kind, struct slice text,
                                         uint64_t wall_ms)
 {
-    uint32_t at = first_place(consumers, kind, text);
+    uint32_t at = first_slot(consumers, kind, text);
 
-    for (; consumers->places[at].text.data != NULL;
+    for (; consumers->slots[at].text.data != NULL;
          at = (at + 1) & (consumers->capacity - 1)) {
-        const struct credential *credential = &consumers->places[at];
+        const struct credential *credential = &consumers->slots[at];
         if (is_same(credential, kind, text) && credential->from_ms <= wall_ms &&
             wall_ms < credential->until_ms)
             return credential;

@@ -51,7 +51,7 @@ struct credential {
 };
 
 struct consumers {
-    struct credential *places;     /* hash table with linear probing */
+    struct credential *slots;      /* hash table with linear probing */
     uint32_t capacity;             /* power of two */
     bool has_tiers;                /* some Consumer sets its own importance */
     struct slice *password_hashes; /* of all users */

@@ -147,14 +147,14 @@ struct key_set {
     struct key_demand *wanted; /* borrowed; NULL: the keys are not fetched */
 };
 
-struct jwt_place {
+struct jwt_source {
     bool is_query;
     struct slice name;
 };
 struct jwt_plan {
     const struct key_set *keys;
     struct jwt_rules rules;
-    const struct jwt_place *places;
+    const struct jwt_source *places;
     uint32_t place_count;
     struct texts scopes;              /* all needed */
     const struct pair *claim_headers; /* name: the claim; value: the header */
@@ -221,10 +221,11 @@ struct authorize_call {
     struct arena *arena; /* for temporary strings */
 };
 /* True if the section allows the request in every reading of its path. */
-bool authorize_allows(const struct authorize_plan *plan, const struct authorize_call *call);
+bool authorize_allows(const struct authorize_plan *plan,
+                      const struct authorize_call *request);
 /* For a request that is not allowed: whether another reading of its path would be. */
 bool authorize_is_ambiguous(const struct authorize_plan *plan,
-                            const struct authorize_call *call);
+                            const struct authorize_call *request);
 /* Whether two paths match the same rules in every reading. False when out of memory. */
 bool authorize_paths_agree(const struct authorize_plan *plan, struct slice a,
                            struct slice b, struct arena *arena);
@@ -241,8 +242,9 @@ bool addresses_allow(const struct addresses_plan *const *plans, uint32_t count,
                      struct slice client_ip);
 /* Returns the first section that denies the address, or NULL. An invalid address is in no
  * list. */
-const struct addresses_plan *addresses_refuse(const struct addresses_plan *const *plans,
-                                              uint32_t count, struct slice client_ip);
+const struct addresses_plan *
+addresses_find_denying(const struct addresses_plan *const *plans, uint32_t count,
+                       struct slice client_ip);
 
 struct anomaly_plan {
     uint32_t warm_up; /* steps */

@@ -167,7 +167,7 @@ static enum result compile_frame(struct compile *compile, struct error *err)
 
 enum result runtime_config_compile(const struct catalog *catalog,
                                    const struct compile_options *options,
-                                   struct runtime_config **ret_snapshot, struct error *err)
+                                   struct runtime_config **ret_runtime, struct error *err)
 {
     struct runtime_config *runtime = calloc(1, sizeof *runtime);
     struct compile compile = {runtime, catalog, options, .subject = SLICE("Cluster")};
@@ -198,7 +198,7 @@ enum result runtime_config_compile(const struct catalog *catalog,
     if (result == GW_OK)
         result = compile_locality(&compile, err);
     if (result == GW_OK)
-        result = compile_spared(&compile, err);
+        result = compile_ban_exemptions(&compile, err);
     if (result == GW_OK)
         result = compile_relay(&compile, err);
     arena_deinit(&compile.scratch);
@@ -211,6 +211,6 @@ enum result runtime_config_compile(const struct catalog *catalog,
     }
     runtime->on_unused = options->on_unused;
     runtime->context = options->context;
-    *ret_snapshot = runtime;
+    *ret_runtime = runtime;
     return GW_OK;
 }

@@ -135,7 +135,7 @@ enum result compile_guard(struct compile *compile, const struct policy_set *set,
     return GW_OK;
 }
 
-enum result compile_spared(struct compile *compile, struct error *err)
+enum result compile_ban_exemptions(struct compile *compile, struct error *err)
 {
     struct runtime_config_settings *settings = &compile->runtime->settings;
     struct arena *arena = &compile->runtime->arena;

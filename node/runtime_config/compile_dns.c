@@ -3,9 +3,10 @@
  * "service/address:port". */
 #include "node/runtime_config/runtime_config_internal.h"
 
-static bool put(const struct compile *compile, struct table *seen,
-                const struct service_dns *dns, const struct discovered_address *from,
-                struct compile_endpoint *ret_endpoint)
+static bool add_discovered(const struct compile *compile, struct table *seen,
+                           const struct service_dns *dns,
+                           const struct discovered_address *from,
+                           struct compile_endpoint *ret_endpoint)
 {
     struct arena *arena = &compile->runtime->arena;
     uint16_t port = dns->type == DNS_SRV ? from->port : dns->port;
@@ -28,17 +29,17 @@ struct compile_endpoint *compile_endpoints(struct compile *compile,
                                            const struct service_spec *spec,
                                            size_t *ret_count)
 {
-    size_t count = 0, room = spec->endpoints.count + 1;
+    size_t count = 0, capacity = spec->endpoints.count + 1;
     struct table seen;
 
     for (size_t i = 0; i < spec->dns.count; i++) {
         const struct service_dns *dns = &spec->dns.items[i];
         const struct discovered_name *found =
             discovered_get(compile->options->discovered, dns->name, dns->type == DNS_SRV);
-        room += found == NULL ? 0 : found->count;
+        capacity += found == NULL ? 0 : found->count;
     }
     struct compile_endpoint *endpoints =
-        arena_zalloc(&compile->scratch, room * sizeof *endpoints);
+        arena_zalloc(&compile->scratch, capacity * sizeof *endpoints);
     if (endpoints == NULL)
         return NULL;
     table_init(&seen);
@@ -52,7 +53,8 @@ struct compile_endpoint *compile_endpoints(struct compile *compile,
         const struct discovered_name *found =
             discovered_get(compile->options->discovered, dns->name, dns->type == DNS_SRV);
         for (size_t k = 0; found != NULL && k < found->count; k++)
-            count += put(compile, &seen, dns, &found->addresses[k], &endpoints[count]);
+            count += add_discovered(compile, &seen, dns, &found->addresses[k],
+                                    &endpoints[count]);
     }
     table_deinit(&seen);
     *ret_count = count;

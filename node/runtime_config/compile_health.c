@@ -61,8 +61,8 @@ static const struct target_watch *keep(struct arena *arena,
     return kept;
 }
 
-bool compile_watch(struct compile *compile, const struct service_spec *spec,
-                   uint64_t revision, struct target_service *service)
+bool compile_health_settings(struct compile *compile, const struct service_spec *spec,
+                             uint64_t revision, struct target_service *service)
 {
     const struct cluster_spec *cluster = catalog_settings(compile->catalog);
     const struct service_health *health = &spec->health;

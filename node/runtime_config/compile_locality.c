@@ -34,7 +34,8 @@ static bool build_local_set(struct compile *compile, const struct target_service
 }
 
 /* Returns false when out of memory. */
-static bool sandbox(struct compile *compile, const struct target_service *service)
+static bool restrict_to_region(struct compile *compile,
+                               const struct target_service *service)
 {
     if (service == NULL || service->is_strictly_local || service->in_region != NULL)
         return true;
@@ -63,8 +64,9 @@ enum result compile_locality(struct compile *compile, struct error *err)
         const struct plan *plan = runtime->routes[i].plans;
         if (!has_strict_service(plan))
             continue;
-        if (!sandbox(compile, plan->mirror) ||
-            (plan->fallback != NULL && !sandbox(compile, plan->fallback->service)))
+        if (!restrict_to_region(compile, plan->mirror) ||
+            (plan->fallback != NULL &&
+             !restrict_to_region(compile, plan->fallback->service)))
             return error_set(err, GW_NO_MEMORY, "compile locality");
         arena_reset(&compile->scratch);
     }

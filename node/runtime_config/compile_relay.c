@@ -98,11 +98,11 @@ static enum result compile_gateways(struct compile *compile,
     return GW_OK;
 }
 
-static void describe(struct runtime_config_relay *relay,
-                     const struct runtime_config *runtime)
+static void init_relay(struct runtime_config_relay *relay,
+                       const struct runtime_config *runtime)
 {
-    static const struct cidr_set nobody = {0};
-    static const struct target_watch unwatched = {0};
+    static const struct cidr_set no_proxies = {0};
+    static const struct target_watch no_health_checks = {0};
 
     relay->service.name = SLICE(RUNTIME_CONFIG_RELAY);
     relay->service.connect_timeout_ms = RELAY_CONNECT_MS;
@@ -112,7 +112,7 @@ static void describe(struct runtime_config_relay *relay,
     relay->service.retry_ratio = GW_SHARE_ALL / 5;
     relay->service.retry_floor = 3;
     relay->service.ewma_decay_ms = 10000;
-    relay->service.watch = &unwatched;
+    relay->service.watch = &no_health_checks;
     relay->service.number = runtime->service_count;
     relay->listener = (struct runtime_config_listener){
         .name = SLICE(RUNTIME_CONFIG_RELAY),
@@ -127,7 +127,7 @@ static void describe(struct runtime_config_relay *relay,
         .half_close_ms = 1500,
         .linger_ms = 30000,
         .drain_ms = RELAY_IDLE_MS,
-        .trusted_proxies = &nobody,
+        .trusted_proxies = &no_proxies,
         /* Any host that can reach the peer port can start a handshake. */
         .connections = 10000,
         .address_handshakes = {1000, 1000},
@@ -158,7 +158,7 @@ static void describe(struct runtime_config_relay *relay,
 
 /* Compiles the region's egress breaker. The health thread writes its slot; requests do not
  * read it. A witness needs the rules too, because it applies them if it leads. */
-static enum result compile_path(struct compile *compile, struct error *err)
+static enum result compile_egress_breaker(struct compile *compile, struct error *err)
 {
     struct runtime_config *runtime = compile->runtime;
     struct health_slot *slot;
@@ -177,7 +177,7 @@ enum result compile_relay(struct compile *compile, struct error *err)
     struct tls_server *serve;
     struct tls_upstream *dial;
 
-    if (compile_path(compile, err) != GW_OK)
+    if (compile_egress_breaker(compile, err) != GW_OK)
         return err->code;
     if (!settings->enabled || options->is_witness || options->tls == NULL ||
         options->tls->relay == NULL)
@@ -186,7 +186,7 @@ enum result compile_relay(struct compile *compile, struct error *err)
     struct runtime_config_relay *relay = arena_zalloc(&runtime->arena, sizeof *relay);
     if (relay == NULL)
         return no_memory(err);
-    describe(relay, runtime);
+    init_relay(relay, runtime);
     relay->spare = settings->spare;
     enum result result = compile_slot(compile, SLICE(RUNTIME_CONFIG_RELAY),
                                       &relay->service.health_state, err);

@@ -17,14 +17,14 @@
 /* --- what a route matches -------------------------------------------------- */
 
 static enum result compile_condition(struct compile *compile, struct slice name,
-                                     unsigned given, bool present, struct slice exact,
+                                     unsigned match_type, bool present, struct slice exact,
                                      struct slice prefix, struct slice regex,
                                      struct condition *ret_condition, struct error *err)
 {
     struct arena *arena = &compile->runtime->arena;
 
     *ret_condition = (struct condition){.name = arena_copy(arena, name)};
-    switch (given) {
+    switch (match_type) {
     case MATCH_EXACT:
         ret_condition->type = CONDITION_EXACT;
         ret_condition->text = arena_copy(arena, exact);
@@ -46,7 +46,7 @@ static enum result compile_condition(struct compile *compile, struct slice name,
     return GW_OK;
 }
 
-static unsigned given_of(const void *match, bool *is_present, bool present)
+static unsigned match_type_of(const void *match, bool *is_present, bool present)
 {
     *is_present = present || !field_is_set(match, MATCH_PRESENT);
     for (unsigned number = MATCH_EXACT; number <= MATCH_REGEX; number++)
@@ -72,9 +72,10 @@ static enum result compile_conditions(struct compile *compile,
         return error_set(err, GW_NO_MEMORY, "compile matches");
     for (size_t i = 0; i < match->headers.count; i++) {
         const struct header_match *header = &match->headers.items[i];
-        unsigned given = given_of(header, &present, header->present);
-        result = compile_condition(compile, header->name, given, present, header->exact,
-                                   header->prefix, header->regex, &conditions[i], err);
+        unsigned match_type = match_type_of(header, &present, header->present);
+        result =
+            compile_condition(compile, header->name, match_type, present, header->exact,
+                              header->prefix, header->regex, &conditions[i], err);
         if (result != GW_OK)
             return error_wrap(err, "header %.*s", SLICE_ARG(header->name));
         conditions[i].id = (uint8_t)http_header_id_of(conditions[i].name);
@@ -82,8 +83,8 @@ static enum result compile_conditions(struct compile *compile,
     struct condition *queries = conditions + match->headers.count;
     for (size_t i = 0; i < match->query.count; i++) {
         const struct query_match *query = &match->query.items[i];
-        unsigned given = given_of(query, &present, query->present);
-        result = compile_condition(compile, query->name, given, present, query->exact,
+        unsigned match_type = match_type_of(query, &present, query->present);
+        result = compile_condition(compile, query->name, match_type, present, query->exact,
                                    SLICE(""), query->regex, &queries[i], err);
         if (result != GW_OK)
             return error_wrap(err, "query %.*s", SLICE_ARG(query->name));
@@ -482,7 +483,7 @@ static enum result compile_names(struct runtime_config *runtime, struct error *e
     if (routes == NULL)
         return error_set(err, GW_NO_MEMORY, "build the SNI router");
     for (uint32_t i = 0; i < runtime->route_count; i++)
-        if (router_takes_bytes(&runtime->routes[i]))
+        if (router_allows_passthrough(&runtime->routes[i]))
             routes[count++] = runtime->routes[i];
     runtime->names = router_build(&runtime->arena, routes, count);
     return runtime->names == NULL ? error_set(err, GW_NO_MEMORY, "build the SNI router")

@@ -136,9 +136,10 @@ static struct concurrency_limits compile_concurrency(const struct service_concur
                                        .window = policy_ms((uint64_t)spec->window)};
 }
 
-static enum result compile_dial(struct compile *compile, const struct resource *resource,
-                                const struct service_spec *spec,
-                                struct tls_upstream **ret_dial, struct error *err)
+static enum result compile_upstream_tls(struct compile *compile,
+                                        const struct resource *resource,
+                                        const struct service_spec *spec,
+                                        struct tls_upstream **ret_dial, struct error *err)
 {
     const struct compile_tls *tls = compile->options->tls;
 
@@ -149,20 +150,20 @@ static enum result compile_dial(struct compile *compile, const struct resource *
 
 /* A Service without `tls` cannot configure a CA, so its HTTPS health checks do not verify
  * the certificate. */
-static enum result compile_check_dial(struct compile *compile,
-                                      const struct resource *resource,
-                                      const struct service_spec *spec,
-                                      struct tls_upstream **ret_dial, struct error *err)
+static enum result compile_check_tls(struct compile *compile,
+                                     const struct resource *resource,
+                                     const struct service_spec *spec,
+                                     struct tls_upstream **ret_dial, struct error *err)
 {
     struct service_tls any = {.verify = VERIFY_NONE, .sni = spec->health.host};
     struct service_spec checked = *spec;
 
     checked.tls = &any;
-    return compile_dial(compile, resource, &checked, ret_dial, err);
+    return compile_upstream_tls(compile, resource, &checked, ret_dial, err);
 }
 
 /* Maps the Service's `proxyProtocol`: none, v1 or v2. */
-static enum proxy_header_versions service_introduces(int proxy_protocol)
+static enum proxy_header_versions service_proxy_version(int proxy_protocol)
 {
     static const enum proxy_header_versions versions[] = {0, PROXY_HEADER_V1,
                                                           PROXY_HEADER_V2};
@@ -210,7 +211,7 @@ static enum result compile_service(struct compile *compile, const struct resourc
         .connect_failover_ms = field_is_set(spec, 19) ? 0 : CONNECT_FAILOVER_MS,
         .idle_ms = policy_ms(spec->pool.idle_ms),
         .protocol = (uint8_t)spec->protocol,
-        .introduces = (uint8_t)service_introduces(spec->proxy_protocol),
+        .introduces = (uint8_t)service_proxy_version(spec->proxy_protocol),
         .drain_ms = policy_ms(spec->drain_ms),
         .h2_stream_window = (uint32_t)spec->pool.stream_window,
         .pool_requests = policy_ms((uint64_t)spec->pool.requests),
@@ -273,7 +274,7 @@ static enum result compile_service(struct compile *compile, const struct resourc
     }
     ret_service->home_count = mark_home(inputs, count, endpoints);
     if (!compile_dns_names(compile, spec, ret_service) ||
-        !compile_watch(compile, spec, resource->mod_revision, ret_service) ||
+        !compile_health_settings(compile, spec, resource->mod_revision, ret_service) ||
         !balance_set_build(arena, inputs, (uint32_t)count, spec->balance == BALANCE_HASH,
                            &ret_service->balance_set))
         return error_set(err, GW_NO_MEMORY, "compile service");
@@ -282,9 +283,9 @@ static enum result compile_service(struct compile *compile, const struct resourc
             compile,
             "tls: TLS is not available, so upstream connections are not encrypted");
     if (spec->tls != NULL)
-        return compile_dial(compile, resource, spec, &ret_service->tls, err);
+        return compile_upstream_tls(compile, resource, spec, &ret_service->tls, err);
     if (spec->health.type == HEALTH_HTTPS)
-        return compile_check_dial(compile, resource, spec, &ret_service->check_tls, err);
+        return compile_check_tls(compile, resource, spec, &ret_service->check_tls, err);
     return GW_OK;
 }
 

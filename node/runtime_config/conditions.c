@@ -11,8 +11,8 @@
 
 #define DECODED_ON_STACK 8192u
 
-static bool value_fits(const struct condition *condition, struct slice value,
-                       struct match_state *state)
+static bool value_matches(const struct condition *condition, struct slice value,
+                          struct match_state *state)
 {
     switch (condition->type) {
     case CONDITION_EXACT:
@@ -66,7 +66,7 @@ static bool header_holds(const struct condition *condition,
     if (condition->type == CONDITION_ABSENT)
         return header == NULL;
     while (header != NULL) {
-        if (value_fits(condition, header->value, state))
+        if (value_matches(condition, header->value, state))
             return true;
         header = message_find(message, condition->name, header);
     }
@@ -110,8 +110,8 @@ static bool decoded_equal(struct slice encoded, struct slice text)
     return at == text.size;
 }
 
-static bool parameter_fits(const struct condition *condition, struct slice value,
-                           struct match_state *state)
+static bool parameter_matches(const struct condition *condition, struct slice value,
+                              struct match_state *state)
 {
     char on_stack[DECODED_ON_STACK];
     size_t size = 0;
@@ -130,7 +130,7 @@ static bool parameter_fits(const struct condition *condition, struct slice value
     }
     while (value.size > 0)
         decoded[size++] = decode_next(&value);
-    const bool fits = value_fits(condition, slice_of(decoded, size), state);
+    const bool fits = value_matches(condition, slice_of(decoded, size), state);
     if (decoded != on_stack)
         free(decoded);
     return fits;
@@ -149,7 +149,7 @@ static bool parameter_holds(const struct condition *condition, struct slice quer
             continue;
         if (condition->type == CONDITION_ABSENT)
             return false;
-        if (parameter_fits(condition, value, state))
+        if (parameter_matches(condition, value, state))
             return true;
     }
     return condition->type == CONDITION_ABSENT;

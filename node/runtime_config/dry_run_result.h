@@ -25,12 +25,11 @@ struct dry_run_result {
     struct slice doubts; /* what only a real request can show: ", if …" */
 };
 
-static inline void dry_run_result_doubt(struct dry_run_result *observation,
-                                        struct slice who, const char *does)
+static inline void dry_run_result_add_condition(struct dry_run_result *result,
+                                                struct slice section, const char *condition)
 {
-    observation->doubts =
-        arena_printf(observation->arena, "%.*s, if %.*s %s", SLICE_ARG(observation->doubts),
-                     SLICE_ARG(who), does);
+    result->doubts = arena_printf(result->arena, "%.*s, if %.*s %s",
+                                  SLICE_ARG(result->doubts), SLICE_ARG(section), condition);
 }
 
 #endif

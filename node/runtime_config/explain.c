@@ -52,7 +52,7 @@ static void why_not(const struct router_route *route, const struct route_query *
                      miss->text.size > 0 ? " " : "", SLICE_ARG(miss->text));
         return;
     }
-    if (!router_method_fits(route, query))
+    if (!router_method_matches(route, query))
         snprintf(why, size, "method %.*s is not among its methods",
                  SLICE_ARG(query->message->method_name));
     else
@@ -91,9 +91,9 @@ void runtime_config_explain(const struct runtime_config *runtime,
             if (ret_explained->plan != NULL &&
                 slice_equal(ret_explained->plan->route, route->name))
                 continue;
-            bool host = router_host_fits(route, query->host);
+            bool host = router_host_matches(route, query->host);
             if (host != (pass < 2) ||
-                router_path_fits(route, query->path, &state) != (pass != 1))
+                router_path_matches(route, query->path, &state) != (pass != 1))
                 continue;
             if (pass == 0)
                 why_not(route, &walk, ret_explained->plan, why, sizeof why);
@@ -110,7 +110,7 @@ void runtime_config_explain(const struct runtime_config *runtime,
 }
 
 /* Returns why a Route cannot be used for TLS passthrough, where only the SNI is visible. */
-static const char *more_than_a_name(const struct router_route *route)
+static const char *why_not_passthrough(const struct router_route *route)
 {
     if (route->plans[0].action != PLAN_PROXY)
         return "has respond or redirect, which needs an HTTP request";
@@ -132,16 +132,16 @@ static bool names_listener(const struct router_route *route,
            (conditions_hold(&route->conditions, query, &miss) || miss != NULL);
 }
 
-static void why_not_bytes(const struct router_route *route, const struct route_query *query,
-                          const struct plan *winner, char *why, size_t size)
+static void why_not_tcp(const struct router_route *route, const struct route_query *query,
+                        const struct plan *winner, char *why, size_t size)
 {
     const struct condition *miss;
 
     if (!conditions_hold(&route->conditions, query, &miss) && miss == NULL)
         snprintf(why, size, "not on listener %.*s", SLICE_ARG(query->listener->name));
-    else if (!router_takes_bytes(route))
-        snprintf(why, size, "%s", more_than_a_name(route));
-    else if (!router_host_fits(route, query->host))
+    else if (!router_allows_passthrough(route))
+        snprintf(why, size, "%s", why_not_passthrough(route));
+    else if (!router_host_matches(route, query->host))
         snprintf(why, size, "host %.*s is not among its hosts",
                  SLICE_ARG(query->host.size == 0 ? SLICE("(none)") : query->host));
     else
@@ -169,13 +169,13 @@ void runtime_config_explain_bytes(const struct runtime_config *runtime,
         for (uint32_t i = 0; i < runtime->route_count; i++) {
             const struct router_route *route = &runtime->routes[i];
             bool fits = listener->tcp != NULL ? names_listener(route, &query)
-                                              : router_host_fits(route, name);
-            bool is_told = pass == 0 ? fits
-                                     : !fits && listener->tcp == NULL &&
-                                           ret_explained->plan == NULL &&
-                                           router_takes_bytes(route);
-            if (!is_told || (ret_explained->plan != NULL &&
-                             slice_equal(ret_explained->plan->route, route->name)))
+                                              : router_host_matches(route, name);
+            bool is_listed = pass == 0 ? fits
+                                       : !fits && listener->tcp == NULL &&
+                                             ret_explained->plan == NULL &&
+                                             router_allows_passthrough(route);
+            if (!is_listed || (ret_explained->plan != NULL &&
+                               slice_equal(ret_explained->plan->route, route->name)))
                 continue;
             if (ret_explained->skipped_count == most)
                 return;
@@ -183,7 +183,7 @@ void runtime_config_explain_bytes(const struct runtime_config *runtime,
                 snprintf(why, sizeof why,
                          "a Listener in mode tcp sends all connections to its own Service");
             else
-                why_not_bytes(route, &query, ret_explained->plan, why, sizeof why);
+                why_not_tcp(route, &query, ret_explained->plan, why, sizeof why);
             skip(ret_explained, route, why);
         }
 }

@@ -14,11 +14,11 @@ const struct plan *runtime_config_preflight_plan(const struct runtime_config *ru
         message_find(message, SLICE("access-control-request-method"), NULL);
     if (method == NULL)
         return NULL;
-    struct http_message asked = *message;
-    asked.method = (uint8_t)http_method_of(method->value);
-    asked.method_name = method->value;
-    struct route_query asked_query = *query;
-    asked_query.message = &asked;
-    const struct plan *plan = runtime_config_plan(runtime, &asked_query, &allowed);
+    struct http_message announced = *message;
+    announced.method = (uint8_t)http_method_of(method->value);
+    announced.method_name = method->value;
+    struct route_query announced_query = *query;
+    announced_query.message = &announced;
+    const struct plan *plan = runtime_config_plan(runtime, &announced_query, &allowed);
     return plan != NULL && plan->cors != NULL ? plan : NULL;
 }

@@ -63,7 +63,7 @@ static void candidate_set(struct candidate *candidate, const struct router_route
 
 #define POOL_BYTES (64u * 1024)
 
-void *line_take(struct line_pool *pool, size_t size)
+void *cache_line_alloc(struct cache_line_pool *pool, size_t size)
 {
     size = (size + ROUTER_LINE - 1) / ROUTER_LINE * ROUTER_LINE;
     if (size > pool->left) {
@@ -82,7 +82,7 @@ void *line_take(struct line_pool *pool, size_t size)
 }
 
 struct build {
-    struct line_pool *pool;
+    struct cache_line_pool *pool;
     struct arena *arena;
     const struct router_route **routes; /* sorted by path */
 };
@@ -143,7 +143,8 @@ static bool children_build(struct build *build, struct radix_node *node, size_t 
     if (count == 0)
         return true;
     size_t bytes_size = far_bytes_size(count);
-    char *block = line_take(build->pool, bytes_size + count * sizeof(struct radix_node));
+    char *block =
+        cache_line_alloc(build->pool, bytes_size + count * sizeof(struct radix_node));
     if (block == NULL)
         return false;
     struct radix_node *children = (struct radix_node *)(void *)(block + bytes_size);
@@ -229,7 +230,7 @@ static bool node_build(struct build *build, struct radix_node *node, size_t from
            children_build(build, node, from, to, end, here.entry == NULL ? above : &here);
 }
 
-bool radix_build(struct line_pool *pool, struct host_class *class,
+bool radix_build(struct cache_line_pool *pool, struct host_class *class,
                  const struct router_route **routes, size_t count)
 {
     struct build build = {pool, pool->arena, routes};

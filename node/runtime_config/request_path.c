@@ -101,7 +101,7 @@ static bool route_still_matches(const struct check *check, struct slice path,
         return (named & reading) != 0;
     }
     route.path = path_reading_apply(route.path, reading, check->route_buffer);
-    return router_path_fits(&route, path, check->query->state);
+    return router_path_matches(&route, path, check->query->state);
 }
 
 /* Whether two routes are for the same path, spelled in two ways: "/a:b" and "/a%3Ab". */
@@ -176,7 +176,7 @@ static bool reading_keeps_route(const struct check *check, struct slice path,
         return true;
     /* A route that also matches the normal form has already lost to this one. */
     return (other == NULL ||
-            router_path_fits(other, check->query->path, check->query->state)) &&
+            router_path_matches(other, check->query->path, check->query->state)) &&
            route_still_matches(check, read, reading);
 }
 
@@ -188,7 +188,7 @@ static bool start_decides_route(const struct check *check, struct slice path)
 
     for (uint32_t i = 0; i < check->runtime->route_count; i++) {
         const struct router_route *route = &check->runtime->routes[i];
-        if (router_host_fits(route, check->query->host) &&
+        if (router_host_matches(route, check->query->host) &&
             (route->path_type == ROUTE_PATH_REGEX ||
              path_reading_may_change_match(start, route->path,
                                            route->path_type == ROUTE_PATH_PREFIX)) &&

@@ -27,7 +27,7 @@ struct route_bucket { /* the routes of a class while it is gathered */
 };
 
 struct gather {
-    struct line_pool pool; /* of the router */
+    struct cache_line_pool pool; /* of the router */
     struct arena scratch;
     struct table exact, wildcards; /* of buckets, by host */
     struct route_bucket any;
@@ -61,7 +61,7 @@ static struct host_class *class_new(struct gather *gather,
                                     const struct route_bucket *bucket)
 {
     const struct slice host = bucket->host;
-    struct host_class *class = line_take(&gather->pool, sizeof *class + host.size);
+    struct host_class *class = cache_line_alloc(&gather->pool, sizeof *class + host.size);
     if (class == NULL)
         return NULL;
     char *text = (char *)(class + 1);
@@ -97,7 +97,7 @@ static bool host_table_build(struct gather *gather, const struct table *buckets,
 
     while (capacity < buckets->count * 2)
         capacity *= 2;
-    struct host_slot *slots = line_take(&gather->pool, capacity * sizeof *slots);
+    struct host_slot *slots = cache_line_alloc(&gather->pool, capacity * sizeof *slots);
     if (slots == NULL)
         return false;
     *ret_table = (struct host_table){slots, capacity - 1, (uint32_t)buckets->count};
@@ -189,7 +189,8 @@ static inline unsigned method_of(const struct http_message *message)
                                                 : request_method_of(message->method_name);
 }
 
-bool router_method_fits(const struct router_route *route, const struct route_query *query)
+bool router_method_matches(const struct router_route *route,
+                           const struct route_query *query)
 {
     const unsigned method = method_of(query->message);
 
@@ -203,7 +204,7 @@ bool router_method_fits(const struct router_route *route, const struct route_que
     return false;
 }
 
-static bool candidate_fits(struct search *search, const struct candidate *candidate)
+static bool candidate_matches(struct search *search, const struct candidate *candidate)
 {
     const struct condition *miss;
     bool takes_method = (candidate->methods & search->method) != 0;
@@ -215,7 +216,7 @@ static bool candidate_fits(struct search *search, const struct candidate *candid
     }
     if (!conditions_hold(&candidate->route->conditions, search->query, &miss))
         return false;
-    if (takes_method && router_method_fits(candidate->route, search->query))
+    if (takes_method && router_method_matches(candidate->route, search->query))
         return true;
     search->allowed |= candidate->methods;
     return false;
@@ -227,7 +228,7 @@ static inline void entry_search(struct search *search, const struct router_entry
         const struct candidate *candidate = &entry->candidates[i];
         if (candidate->priority <= search->priority)
             return;
-        if (candidate_fits(search, candidate)) {
+        if (candidate_matches(search, candidate)) {
             search->found = candidate->plans;
             search->priority = candidate->priority;
             return;
@@ -266,7 +267,8 @@ static inline const struct radix_node *child_of(const struct radix_node *node, c
     return at == NULL ? NULL : &node->children[at - bytes];
 }
 
-static inline bool label_fits(const struct radix_node *node, const char *path, size_t size)
+static inline bool label_matches(const struct radix_node *node, const char *path,
+                                 size_t size)
 {
     size_t label_size = node->label_size;
 
@@ -320,7 +322,7 @@ static void tree_search(struct search *search, const struct radix_node *node)
     size_t size = search->query->path.size, at = 0;
     const struct radix_node *prefix = NULL;
 
-    while (label_fits(node, path + at, size - at)) {
+    while (label_matches(node, path + at, size - at)) {
         at += node->label_size;
         if ((at == size || path[at] == '/' || (at > 0 && path[at - 1] == '/')) &&
             has_prefix(node))
@@ -361,7 +363,7 @@ static bool loses_tie(struct search *search, const struct host_class *class, uin
             return false;
         if (slice_equal(route->spelling.normal_regex,
                         other->route->spelling.normal_regex) &&
-            candidate_fits(search, other) && matches_as_written(search, other->route))
+            candidate_matches(search, other) && matches_as_written(search, other->route))
             return !matches_as_written(search, route);
     }
     return false;
@@ -379,7 +381,7 @@ static void class_search(struct search *search, const struct host_class *class)
             return;
         if (pattern_match(candidate->route->pattern, search->query->path,
                           &search->query->state->regex) != PATTERN_MATCH ||
-            !candidate_fits(search, candidate) || loses_tie(search, class, i))
+            !candidate_matches(search, candidate) || loses_tie(search, class, i))
             continue;
         search->found = candidate->plans;
         search->priority = candidate->priority;
@@ -420,7 +422,7 @@ static void wildcard_search(struct search *search, const struct router *router,
     }
 }
 
-void router_expect(const struct router *router, struct slice host)
+void router_prefetch(const struct router *router, struct slice host)
 {
     if (router->exact.count > 0 && host.size > 0)
         prefetch(&router->exact.slots[hash_stable(host) & router->exact.mask], 1);
@@ -460,7 +462,7 @@ const struct plan *router_find(const struct router *router, const struct route_q
 
 /* --- matching a single route --- */
 
-bool router_host_fits(const struct router_route *route, struct slice host)
+bool router_host_matches(const struct router_route *route, struct slice host)
 {
     for (uint32_t i = 0; i < route->host_count; i++) {
         struct slice wanted = route->hosts[i];
@@ -475,8 +477,8 @@ bool router_host_fits(const struct router_route *route, struct slice host)
     return route->host_count == 0;
 }
 
-bool router_path_fits(const struct router_route *route, struct slice path,
-                      struct match_state *state)
+bool router_path_matches(const struct router_route *route, struct slice path,
+                         struct match_state *state)
 {
     switch (route->path_type) {
     case ROUTE_PATH_EXACT:
@@ -491,7 +493,7 @@ bool router_path_fits(const struct router_route *route, struct slice path,
     }
 }
 
-bool router_takes_bytes(const struct router_route *route)
+bool router_allows_passthrough(const struct router_route *route)
 {
     return route->path_type == ROUTE_PATH_PREFIX && slice_equal(route->path, SLICE("/")) &&
            !route->has_methods && route->conditions.header_count == 0 &&

@@ -60,16 +60,17 @@ const struct plan *router_find(const struct router *router, const struct route_q
                                uint32_t *ret_allowed);
 
 /* Prefetches the table slot of a host that is about to be looked up. */
-void router_expect(const struct router *router, struct slice host);
+void router_prefetch(const struct router *router, struct slice host);
 
 /* These match a single route, without the router. */
-bool router_host_fits(const struct router_route *route, struct slice host);
-bool router_path_fits(const struct router_route *route, struct slice path,
-                      struct match_state *state);
-bool router_method_fits(const struct router_route *route, const struct route_query *query);
+bool router_host_matches(const struct router_route *route, struct slice host);
+bool router_path_matches(const struct router_route *route, struct slice path,
+                         struct match_state *state);
+bool router_method_matches(const struct router_route *route,
+                           const struct route_query *query);
 /* Whether the route can serve TLS passthrough, where only the SNI is visible. A route with
  * other conditions, `respond` or `redirect` cannot: matched by host alone, it would accept
  * connections that it was not meant for. */
-bool router_takes_bytes(const struct router_route *route);
+bool router_allows_passthrough(const struct router_route *route);
 
 #endif

@@ -91,21 +91,21 @@ static inline size_t far_bytes_size(size_t child_count)
 
 /* Allocates the cache lines that every lookup touches next to each other. Mixed with
  * entries, conditions and plans, they would span many more pages. */
-struct line_pool {
+struct cache_line_pool {
     struct arena *arena;
     char *at;
     size_t left;
 };
 
 /* Returns whole cache lines, aligned and zeroed. NULL: out of memory. */
-void *line_take(struct line_pool *pool, size_t size);
+void *cache_line_alloc(struct cache_line_pool *pool, size_t size);
 
 /* Orders two routes of one path by priority, methods and the number of conditions.
  * Negative: `a` goes first. */
 int radix_rank_compare(const struct router_route *a, const struct router_route *b);
 
 /* Fills the class from its routes, which it sorts. */
-bool radix_build(struct line_pool *pool, struct host_class *class,
+bool radix_build(struct cache_line_pool *pool, struct host_class *class,
                  const struct router_route **routes, size_t count);
 
 #endif

@@ -201,7 +201,7 @@ static const struct plan *plan_found(const struct runtime_config *runtime,
 
 void runtime_config_expect(const struct runtime_config *runtime, struct slice host)
 {
-    router_expect(runtime->router, host);
+    router_prefetch(runtime->router, host);
 }
 
 const struct plan *runtime_config_plan(const struct runtime_config *runtime,

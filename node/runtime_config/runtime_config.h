@@ -285,7 +285,7 @@ struct runtime_config_listener {
     uint32_t number;           /* its index in the runtime config */
 };
 
-/* How gateways relay calls to each other (node/proxy/forward/peer_relay_out.h,
+/* Relaying of requests between gateways (node/proxy/forward/peer_relay_out.h,
  * peer_relay_in.h). */
 #define RUNTIME_CONFIG_RELAY "_relay" /* not a valid resource name */
 
@@ -476,7 +476,7 @@ struct runtime_config_settings {
  * error and the previous runtime config stays in use. */
 enum result runtime_config_compile(const struct catalog *catalog,
                                    const struct compile_options *options,
-                                   struct runtime_config **ret_snapshot, struct error *err);
+                                   struct runtime_config **ret_runtime, struct error *err);
 /* Any thread. Both accept NULL. */
 struct runtime_config *runtime_config_ref(struct runtime_config *runtime);
 void runtime_config_unref(struct runtime_config *runtime);
@@ -541,7 +541,7 @@ static inline struct slice route_query_sent_path(const struct route_query *query
 
 /* Returns the plan for a connection to a tls-passthrough Listener, or NULL. `name` is the
  * SNI in lower case. An empty name matches only Routes without hosts. Such Routes match by
- * hosts and listeners alone: see router_takes_bytes(). */
+ * hosts and listeners alone: see router_allows_passthrough(). */
 const struct plan *
 runtime_config_plan_of_name(const struct runtime_config *runtime,
                             const struct runtime_config_listener *listener,

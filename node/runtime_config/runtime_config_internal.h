@@ -108,8 +108,8 @@ bool compile_dns_names(struct compile *compile, const struct service_spec *spec,
                        struct target_service *service);
 /* compile_health.c: call it after the Service's endpoints are compiled. False: out of
  * memory. */
-bool compile_watch(struct compile *compile, const struct service_spec *spec,
-                   uint64_t revision, struct target_service *service);
+bool compile_health_settings(struct compile *compile, const struct service_spec *spec,
+                             uint64_t revision, struct target_service *service);
 /* compile_quotas.c; false: out of memory. */
 bool compile_quotas(struct compile *compile);
 /* compile_route.c; `plan` and `effective` as in struct filter_compile. */
@@ -117,7 +117,7 @@ enum result compile_filters(struct compile *compile, const struct plan *plan,
                             const struct effective *effective,
                             const struct filter_chain **ret_chain, struct error *err);
 /* compile_auth.c */
-enum result compile_spared(struct compile *compile, struct error *err);
+enum result compile_ban_exemptions(struct compile *compile, struct error *err);
 enum result compile_consumers(struct compile *compile, struct error *err);
 enum result compile_key_sets(struct compile *compile, struct error *err);
 /* As `open` of compile_files; `context` is the compile. */

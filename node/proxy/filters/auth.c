@@ -48,55 +48,57 @@ bool auth_hash(struct worker *worker, struct slice text, uint8_t ret_hash[AUTH_H
     return state != NULL && sha256_of(&state->sha256, text, ret_hash);
 }
 
-static struct told *told_of(struct worker *worker, const uint8_t hash[AUTH_HASH])
+static struct cached_decision *cache_entry_of(struct worker *worker,
+                                              const uint8_t hash[AUTH_HASH])
 {
-    uint32_t place;
+    uint32_t index;
 
-    memcpy(&place, hash, sizeof place);
-    return &auth_worker_of(worker)->caches->told[place & (TOLD - 1)];
+    memcpy(&index, hash, sizeof index);
+    return &auth_worker_of(worker)->caches->decisions[index & (CACHED_DECISIONS - 1)];
 }
 
-void auth_remember(struct worker *worker, const uint8_t hash[AUTH_HASH],
-                   const struct forward_auth_answer *answer, uint64_t until_ms)
+void auth_cache_put(struct worker *worker, const uint8_t hash[AUTH_HASH],
+                    const struct forward_auth_decision *decision, uint64_t until_ms)
 {
-    struct told *told = told_of(worker, hash);
+    struct cached_decision *entry = cache_entry_of(worker, hash);
 
-    if (answer->headers.size + answer->body.size > sizeof told->text)
+    if (decision->headers.size + decision->body.size > sizeof entry->text)
         return;
-    memcpy(told->hash, hash, AUTH_HASH);
-    told->until_ms = until_ms;
-    told->state = answer->state;
-    told->status = answer->status;
-    told->header_size = (uint16_t)answer->headers.size;
-    told->body_size = (uint16_t)answer->body.size;
-    if (told->header_size > 0)
-        memcpy(told->text, answer->headers.data, told->header_size);
-    if (told->body_size > 0)
-        memcpy(told->text + told->header_size, answer->body.data, told->body_size);
+    memcpy(entry->hash, hash, AUTH_HASH);
+    entry->until_ms = until_ms;
+    entry->state = decision->state;
+    entry->status = decision->status;
+    entry->header_size = (uint16_t)decision->headers.size;
+    entry->body_size = (uint16_t)decision->body.size;
+    if (entry->header_size > 0)
+        memcpy(entry->text, decision->headers.data, entry->header_size);
+    if (entry->body_size > 0)
+        memcpy(entry->text + entry->header_size, decision->body.data, entry->body_size);
 }
 
-bool auth_recall(struct worker *worker, const uint8_t hash[AUTH_HASH], struct arena *arena,
-                 struct forward_auth_answer *ret_answer)
+bool auth_cache_get(struct worker *worker, const uint8_t hash[AUTH_HASH],
+                    struct arena *arena, struct forward_auth_decision *ret_decision)
 {
-    const struct told *told = told_of(worker, hash);
+    const struct cached_decision *entry = cache_entry_of(worker, hash);
 
-    if (told->until_ms <= core_now_ms(worker) || memcmp(told->hash, hash, AUTH_HASH) != 0)
+    if (entry->until_ms <= core_now_ms(worker) || memcmp(entry->hash, hash, AUTH_HASH) != 0)
         return false;
     struct slice text = arena_copy(
-        arena, slice_of(told->text, (size_t)told->header_size + told->body_size));
+        arena, slice_of(entry->text, (size_t)entry->header_size + entry->body_size));
     if (text.data == NULL)
         return false;
-    *ret_answer =
-        (struct forward_auth_answer){.state = told->state,
-                                     .status = told->status,
-                                     .headers = slice_sub(text, 0, told->header_size),
-                                     .body = slice_from(text, told->header_size)};
+    *ret_decision =
+        (struct forward_auth_decision){.state = entry->state,
+                                       .status = entry->status,
+                                       .headers = slice_sub(text, 0, entry->header_size),
+                                       .body = slice_from(text, entry->header_size)};
     return true;
 }
 
 /* ---- authentication ---- */
 
-static enum reason weigh(const struct auth_ctx *auth_ctx, const unsigned counts[PROOFS])
+static enum reason combine_results(const struct auth_ctx *auth_ctx,
+                                   const unsigned counts[AUTH_METHOD_RESULT_COUNT])
 {
     const struct auth_plan *auth = auth_ctx->auth;
     bool is_good = auth->needs_all ? counts[AUTH_METHOD_GOOD] == auth->count
@@ -116,7 +118,7 @@ static enum reason weigh(const struct auth_ctx *auth_ctx, const unsigned counts[
 
 static enum reason authenticate(struct auth_ctx *auth_ctx)
 {
-    unsigned counts[PROOFS] = {0};
+    unsigned counts[AUTH_METHOD_RESULT_COUNT] = {0};
 
     if (auth_ctx->auth->api_key != NULL)
         counts[auth_method_by_key(auth_ctx)]++;
@@ -135,7 +137,7 @@ static enum reason authenticate(struct auth_ctx *auth_ctx)
         auth_method_drop_password(auth_ctx);
     has_wrong_secret |= counts[AUTH_METHOD_BAD] > bad_before_password;
     if (auth_ctx->auth->forward != NULL && !auth_ctx->has_conflict &&
-        counts[AUTH_METHOD_ASKED] == 0 &&
+        counts[AUTH_METHOD_PENDING] == 0 &&
         (auth_ctx->auth->needs_all ? counts[AUTH_METHOD_BAD] == 0
                                    : counts[AUTH_METHOD_GOOD] == 0)) {
         const bool has_wrong_credential = counts[AUTH_METHOD_BAD] > 0;
@@ -147,13 +149,13 @@ static enum reason authenticate(struct auth_ctx *auth_ctx)
     auth_ctx->is_unchecked &= !has_wrong_secret;
     if (auth_ctx->is_overloaded)
         return REASON_OVERLOADED;
-    auth_ctx->is_asked = counts[AUTH_METHOD_ASKED] > 0;
-    return auth_ctx->is_asked ? REASON_NONE : weigh(auth_ctx, counts);
+    auth_ctx->is_pending = counts[AUTH_METHOD_PENDING] > 0;
+    return auth_ctx->is_pending ? REASON_NONE : combine_results(auth_ctx, counts);
 }
 
 /* Adds the token's claims as upstream headers. Skips a claim that is not a valid header
  * value. */
-static bool tell_claims(struct auth_ctx *auth_ctx, struct http_message *message)
+static bool add_claim_headers(struct auth_ctx *auth_ctx, struct http_message *message)
 {
     const struct jwt_plan *plan = auth_ctx->auth->jwt;
     const struct jwt *jwt = auth_ctx->principal.jwt;
@@ -172,7 +174,7 @@ static bool tell_claims(struct auth_ctx *auth_ctx, struct http_message *message)
     return true;
 }
 
-static bool tell_taken(struct http_message *message, struct slice taken)
+static bool add_auth_service_headers(struct http_message *message, struct slice taken)
 {
     struct slice name, value;
 
@@ -184,7 +186,7 @@ static bool tell_taken(struct http_message *message, struct slice taken)
 
 /* Rewrites the request for the upstream: removes the credentials that end at the gateway,
  * and adds the identity headers. */
-static bool introduce(struct auth_ctx *auth_ctx)
+static bool rewrite_for_upstream(struct auth_ctx *auth_ctx)
 {
     unsigned claims =
         auth_ctx->principal.jwt == NULL ? 0 : auth_ctx->auth->jwt->claim_header_count;
@@ -193,21 +195,23 @@ static bool introduce(struct auth_ctx *auth_ctx)
 
     /* The upstream trusts this header, so the client's own never reaches it. */
     if (forward != NULL && forward->takes_authorization) {
-        if (auth_ctx->gone_count == GONE_MAX)
+        if (auth_ctx->removed_header_count == AUTH_REMOVED_HEADERS_MAX)
             return false;
-        auth_ctx->gone[auth_ctx->gone_count++] = SLICE("authorization");
+        auth_ctx->removed_headers[auth_ctx->removed_header_count++] =
+            SLICE("authorization");
     }
     struct http_message *message = identity_headers_copy(
-        auth_ctx->exchange, auth_ctx->query->message, auth_ctx->gone, auth_ctx->gone_count,
-        2 + claims + field_lines_count(auth_ctx->taken));
+        auth_ctx->exchange, auth_ctx->query->message, auth_ctx->removed_headers,
+        auth_ctx->removed_header_count, 2 + claims + field_lines_count(auth_ctx->taken));
 
     if (message == NULL)
         return false;
-    if (auth_ctx->gone_count > 0)
+    if (auth_ctx->removed_header_count > 0)
         auth_ctx->query->shown = auth_ctx->query->message;
     auth_ctx->query->message = message;
     message->query = auth_ctx->query->query;
-    if (!tell_claims(auth_ctx, message) || !tell_taken(message, auth_ctx->taken))
+    if (!add_claim_headers(auth_ctx, message) ||
+        !add_auth_service_headers(message, auth_ctx->taken))
         return false;
     if (principal->consumer.size > 0 &&
         !message_add(message, SLICE("x-consumer"), principal->consumer))
@@ -219,13 +223,13 @@ static bool introduce(struct auth_ctx *auth_ctx)
 /* ---- authorization ---- */
 
 static enum reason refusal_by(const struct authorize_plan *plan,
-                              const struct authorize_call *call,
+                              const struct authorize_call *request,
                               const struct route_query *query)
 {
     const bool normalizes = query->listener != NULL && query->listener->normalizes_paths;
 
-    return !normalizes && authorize_is_ambiguous(plan, call) ? REASON_BAD_REQUEST
-                                                             : REASON_FORBIDDEN;
+    return !normalizes && authorize_is_ambiguous(plan, request) ? REASON_BAD_REQUEST
+                                                                : REASON_FORBIDDEN;
 }
 
 static enum reason authorize(struct exchange *exchange, const struct route_query *query,
@@ -233,16 +237,16 @@ static enum reason authorize(struct exchange *exchange, const struct route_query
                              const struct template_vars *vars)
 {
     const struct plan_guard *guard = exchange->plan->guard;
-    const struct authorize_call call = {.method = query->message->method_name,
-                                        .path = query->path,
-                                        .client_ip = vars->client_ip,
-                                        .subject = vars->cert_subject,
-                                        .principal = principal,
-                                        .arena = &exchange->arena};
+    const struct authorize_call request = {.method = query->message->method_name,
+                                           .path = query->path,
+                                           .client_ip = vars->client_ip,
+                                           .subject = vars->cert_subject,
+                                           .principal = principal,
+                                           .arena = &exchange->arena};
 
     for (uint32_t i = 0; i < guard->authorize_count; i++) {
         const struct authorize_plan *plan = &guard->authorize[i];
-        if (authorize_allows(plan, &call))
+        if (authorize_allows(plan, &request))
             continue;
         worker_metrics_refusal(&exchange->worker->counts, plan->name,
                                plan->is_dry_run ? REFUSAL_WOULD_FORBID : REFUSAL_FORBIDDEN);
@@ -251,7 +255,7 @@ static enum reason authorize(struct exchange *exchange, const struct route_query
             SLICE_ARG(plan->name));
         if (plan->is_dry_run)
             continue;
-        const enum reason reason = refusal_by(plan, &call, query);
+        const enum reason reason = refusal_by(plan, &request, query);
         if (reason == REASON_BAD_REQUEST)
             exchange->bad_request_cause =
                 SLICE("the path is ambiguous: access depends on how a server reads its "
@@ -282,10 +286,10 @@ static enum filter_result on_request(struct filter_ctx *ctx)
         auth_ctx.principal.consumer = (struct slice){NULL, 0};
         auth_ctx.state = auth_state_of(exchange->worker);
         enum reason reason = authenticate(&auth_ctx);
-        if (auth_ctx.is_asked)
+        if (auth_ctx.is_pending)
             return FILTER_PAUSE;
-        if (reason == REASON_NONE &&
-            (!introduce(&auth_ctx) || !grant_keep_credentials(exchange, &auth_ctx.valid)))
+        if (reason == REASON_NONE && (!rewrite_for_upstream(&auth_ctx) ||
+                                      !grant_keep_credentials(exchange, &auth_ctx.valid)))
             reason = REASON_OVERLOADED;
         if (reason == REASON_AUTH_MISSING || reason == REASON_AUTH_INVALID)
             worker_metrics_refusal(&exchange->worker->counts, guard->auth->name,
@@ -314,7 +318,7 @@ static enum filter_result on_request(struct filter_ctx *ctx)
 
 /* ---- explain ---- */
 
-static bool goes_by_source(const struct authorize_plan *plan)
+static bool uses_sources(const struct authorize_plan *plan)
 {
     for (uint32_t i = 0; i < plan->rule_count; i++)
         if (plan->rules[i].source_count > 0)
@@ -322,7 +326,7 @@ static bool goes_by_source(const struct authorize_plan *plan)
     return false;
 }
 
-static bool goes_by_certificate(const struct authorize_plan *plan)
+static bool uses_certificates(const struct authorize_plan *plan)
 {
     for (uint32_t i = 0; i < plan->rule_count; i++)
         if (plan->rules[i].certificates.count > 0)
@@ -330,21 +334,20 @@ static bool goes_by_certificate(const struct authorize_plan *plan)
     return false;
 }
 
-static enum reason predict(const struct plan_guard *guard,
-                           struct dry_run_result *observation)
+static enum reason predict(const struct plan_guard *guard, struct dry_run_result *dry_run)
 {
-    struct route_query query = *observation->query;
+    struct route_query query = *dry_run->query;
     struct slice detail = SLICE("");
-    struct auth_ctx auth_ctx = {.arena = observation->arena,
+    struct auth_ctx auth_ctx = {.arena = dry_run->arena,
                                 .detail = &detail,
                                 .auth = guard->auth,
                                 .query = &query,
-                                .wall_ms = observation->wall_ms};
-    const struct authorize_call call = {.method = query.message->method_name,
-                                        .path = query.path,
-                                        .client_ip = observation->client_ip,
-                                        .principal = &auth_ctx.principal,
-                                        .arena = observation->arena};
+                                .wall_ms = dry_run->wall_ms};
+    const struct authorize_call request = {.method = query.message->method_name,
+                                           .path = query.path,
+                                           .client_ip = dry_run->client_ip,
+                                           .principal = &auth_ctx.principal,
+                                           .arena = dry_run->arena};
 
     if (guard->auth != NULL) {
         auth_ctx.state = state_new();
@@ -353,14 +356,15 @@ static enum reason predict(const struct plan_guard *guard,
         if (reason == REASON_AUTH_MISSING && guard->auth->cert != NULL)
             detail = SLICE("assuming no client certificate");
         if (reason != REASON_NONE) {
-            observation->by =
-                arena_printf(observation->arena, "%.*s%s%.*s", SLICE_ARG(guard->auth->name),
+            dry_run->by =
+                arena_printf(dry_run->arena, "%.*s%s%.*s", SLICE_ARG(guard->auth->name),
                              detail.size > 0 ? ", " : "", SLICE_ARG(detail));
             return reason;
         }
-        if (auth_ctx.is_asked) {
-            dry_run_result_doubt(observation, guard->auth->name,
-                                 "authenticates the client and it is authorized (--send)");
+        if (auth_ctx.is_pending) {
+            dry_run_result_add_condition(
+                dry_run, guard->auth->name,
+                "authenticates the client and it is authorized (--send)");
             return REASON_NONE;
         }
     }
@@ -368,15 +372,15 @@ static enum reason predict(const struct plan_guard *guard,
         const struct authorize_plan *plan = &guard->authorize[i];
         if (plan->is_dry_run)
             continue;
-        if (observation->client_ip.size == 0 && goes_by_source(plan)) {
-            dry_run_result_doubt(observation, plan->name,
-                                 "allows it from the client's address (--from)");
-        } else if (goes_by_certificate(plan)) {
-            dry_run_result_doubt(observation, plan->name,
-                                 "allows it with the client's certificate");
-        } else if (!authorize_allows(plan, &call)) {
-            observation->by = plan->name;
-            return refusal_by(plan, &call, &query);
+        if (dry_run->client_ip.size == 0 && uses_sources(plan)) {
+            dry_run_result_add_condition(dry_run, plan->name,
+                                         "allows it from the client's address (--from)");
+        } else if (uses_certificates(plan)) {
+            dry_run_result_add_condition(dry_run, plan->name,
+                                         "allows it with the client's certificate");
+        } else if (!authorize_allows(plan, &request)) {
+            dry_run->by = plan->name;
+            return refusal_by(plan, &request, &query);
         }
     }
     return REASON_NONE;

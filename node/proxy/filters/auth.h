@@ -36,12 +36,12 @@ static inline struct auth_worker *auth_worker_of(const struct worker *worker)
 
 /* The cache of an auth service's decisions, by a hash of the subrequest. */
 #define AUTH_HASH 32u
-struct forward_auth_answer;
+struct forward_auth_decision;
 bool auth_hash(struct worker *worker, struct slice text, uint8_t ret_hash[AUTH_HASH]);
-void auth_remember(struct worker *worker, const uint8_t hash[AUTH_HASH],
-                   const struct forward_auth_answer *answer, uint64_t until_ms);
+void auth_cache_put(struct worker *worker, const uint8_t hash[AUTH_HASH],
+                    const struct forward_auth_decision *decision, uint64_t until_ms);
 /* False: the decision is not cached, or has expired. */
-bool auth_recall(struct worker *worker, const uint8_t hash[AUTH_HASH], struct arena *arena,
-                 struct forward_auth_answer *ret_answer);
+bool auth_cache_get(struct worker *worker, const uint8_t hash[AUTH_HASH],
+                    struct arena *arena, struct forward_auth_decision *ret_decision);
 
 #endif

@@ -10,16 +10,16 @@
 
 static void remove_header(struct auth_ctx *auth_ctx, struct slice name)
 {
-    if (auth_ctx->gone_count < GONE_MAX)
-        auth_ctx->gone[auth_ctx->gone_count++] = name;
+    if (auth_ctx->removed_header_count < AUTH_REMOVED_HEADERS_MAX)
+        auth_ctx->removed_headers[auth_ctx->removed_header_count++] = name;
     else
         auth_ctx->has_conflict = true; /* unreachable: there are fewer methods */
 }
 
 /* Returns AUTH_METHOD_BAD if the Consumer is disabled, or if an earlier credential
  * identified another one. */
-static enum auth_method recognise(struct auth_ctx *auth_ctx,
-                                  const struct consumer *consumer)
+static enum auth_method identify_consumer(struct auth_ctx *auth_ctx,
+                                          const struct consumer *consumer)
 {
     struct principal *principal = &auth_ctx->principal;
 
@@ -37,7 +37,7 @@ static enum auth_method recognise(struct auth_ctx *auth_ctx,
 
 /* The upstream might trust an invalid credential that the gateway forwards. The request is
  * then rejected even if another credential is valid. */
-static enum auth_method goes_on_unproven(struct auth_ctx *auth_ctx, bool is_forwarded)
+static enum auth_method reject_credential(struct auth_ctx *auth_ctx, bool is_forwarded)
 {
     auth_ctx->has_conflict |= is_forwarded;
     return AUTH_METHOD_BAD;
@@ -123,7 +123,7 @@ static enum auth_method check_key(struct auth_ctx *auth_ctx, struct slice key)
         consumers_find(auth_ctx->auth->consumers, CREDENTIAL_API_KEY,
                        slice_of(hash, sizeof hash), auth_ctx->wall_ms);
     if (credential == NULL || credential->is_ambiguous ||
-        recognise(auth_ctx, credential->consumer) != AUTH_METHOD_GOOD)
+        identify_consumer(auth_ctx, credential->consumer) != AUTH_METHOD_GOOD)
         return AUTH_METHOD_BAD;
     auth_ctx->valid.api_key = credential;
     return AUTH_METHOD_GOOD;
@@ -149,8 +149,9 @@ enum auth_method auth_method_by_key(struct auth_ctx *auth_ctx)
     /* Two keys are invalid: the upstream might trust the unchecked one. */
     if (count == 0)
         return AUTH_METHOD_NONE;
-    enum auth_method proof = count > 1 ? AUTH_METHOD_BAD : check_key(auth_ctx, value);
-    return proof == AUTH_METHOD_BAD ? goes_on_unproven(auth_ctx, plan->forward) : proof;
+    enum auth_method outcome = count > 1 ? AUTH_METHOD_BAD : check_key(auth_ctx, value);
+    return outcome == AUTH_METHOD_BAD ? reject_credential(auth_ctx, plan->forward)
+                                      : outcome;
 }
 
 /* ---- tokens ---- */
@@ -173,7 +174,7 @@ static unsigned find_token(struct auth_ctx *auth_ctx, const struct jwt_plan *pla
     unsigned count = 0, more;
 
     for (uint32_t i = 0; i < plan->place_count; i++) {
-        const struct jwt_place *place = &plan->places[i];
+        const struct jwt_source *place = &plan->places[i];
         if (place->is_query) {
             if (auth_ctx->query->query.size == 0)
                 continue;
@@ -231,8 +232,9 @@ static enum jwt_result verify(struct auth_ctx *auth_ctx, const struct jwt *jwt,
     return result;
 }
 
-static enum jwt_result judge(struct auth_ctx *auth_ctx, const struct jwt_plan *plan,
-                             struct slice token, struct jwt *jwt)
+static enum jwt_result validate_token(struct auth_ctx *auth_ctx,
+                                      const struct jwt_plan *plan, struct slice token,
+                                      struct jwt *jwt)
 {
     struct arena *arena = auth_ctx->arena;
     enum jwt_result result = jwt_read(token, arena, jwt);
@@ -247,7 +249,8 @@ static enum jwt_result judge(struct auth_ctx *auth_ctx, const struct jwt_plan *p
 }
 
 /* Identifies the client as the Consumer with this subject, or else by the subject. */
-static enum auth_method name_bearer(struct auth_ctx *auth_ctx, const struct jwt *jwt)
+static enum auth_method identify_by_subject(struct auth_ctx *auth_ctx,
+                                            const struct jwt *jwt)
 {
     const struct scan_value *claim = jwt_claim(jwt, SLICE("sub"));
     struct arena *arena = auth_ctx->arena;
@@ -266,7 +269,7 @@ static enum auth_method name_bearer(struct auth_ctx *auth_ctx, const struct jwt 
         auth_ctx->auth->consumers, CREDENTIAL_SUBJECT, full, auth_ctx->wall_ms);
     if (credential != NULL)
         return credential->is_ambiguous ? AUTH_METHOD_BAD
-                                        : recognise(auth_ctx, credential->consumer);
+                                        : identify_consumer(auth_ctx, credential->consumer);
     if (principal->known == NULL)
         principal->consumer = arena_printf(arena, "jwt:%.*s", SLICE_ARG(subject));
     return AUTH_METHOD_GOOD;
@@ -282,21 +285,21 @@ enum auth_method auth_method_by_token(struct auth_ctx *auth_ctx)
     if (count == 0)
         return AUTH_METHOD_NONE;
     if (count > 1 || jwt == NULL)
-        return goes_on_unproven(auth_ctx, plan->forward);
-    enum jwt_result result = judge(auth_ctx, plan, token, jwt);
+        return reject_credential(auth_ctx, plan->forward);
+    enum jwt_result result = validate_token(auth_ctx, plan, token, jwt);
     if (result != JWT_OK) {
         *auth_ctx->detail = jwt_result_text(result);
         auth_ctx->is_unchecked |= result == JWT_NO_KEYS || result == JWT_NO_MEMORY;
-        return goes_on_unproven(auth_ctx, plan->forward);
+        return reject_credential(auth_ctx, plan->forward);
     }
-    enum auth_method proof = name_bearer(auth_ctx, jwt);
-    if (proof == AUTH_METHOD_BAD)
-        return goes_on_unproven(auth_ctx, plan->forward);
+    enum auth_method outcome = identify_by_subject(auth_ctx, jwt);
+    if (outcome == AUTH_METHOD_BAD)
+        return reject_credential(auth_ctx, plan->forward);
     auth_ctx->principal.jwt = auth_ctx->valid.jwt = jwt;
-    for (uint32_t i = 0; i < plan->scopes.count && proof == AUTH_METHOD_GOOD; i++)
+    for (uint32_t i = 0; i < plan->scopes.count && outcome == AUTH_METHOD_GOOD; i++)
         auth_ctx->lacks_scope |= !principal_has_scope(
             &auth_ctx->principal, plan->scopes.items[i], auth_ctx->arena);
-    return proof;
+    return outcome;
 }
 
 /* ---- certificates ---- */
@@ -309,7 +312,7 @@ static enum auth_method look_up(struct auth_ctx *auth_ctx, enum credential_kind 
 
     return credential == NULL         ? AUTH_METHOD_NONE
            : credential->is_ambiguous ? AUTH_METHOD_BAD
-                                      : recognise(auth_ctx, credential->consumer);
+                                      : identify_consumer(auth_ctx, credential->consumer);
 }
 
 /* The TLS handshake has already verified the certificate against the Listener's CAs. */
@@ -318,26 +321,26 @@ enum auth_method auth_method_by_certificate(struct auth_ctx *auth_ctx)
     const struct client_cert *client_cert = auth_ctx->client_cert;
     const uint8_t names = auth_ctx->auth->cert->names;
     struct principal *principal = &auth_ctx->principal;
-    enum auth_method proof = AUTH_METHOD_NONE;
+    enum auth_method outcome = AUTH_METHOD_NONE;
 
     if (client_cert == NULL)
         return AUTH_METHOD_NONE;
     if (names == CERT_SUBJECT)
-        proof = look_up(auth_ctx, CREDENTIAL_CERT_SUBJECT, client_cert->subject);
+        outcome = look_up(auth_ctx, CREDENTIAL_CERT_SUBJECT, client_cert->subject);
     for (unsigned i = 0; names == CERT_SAN_DNS || names == CERT_SAN_URI; i++) {
-        if (i == client_cert->name_count || proof == AUTH_METHOD_BAD)
+        if (i == client_cert->name_count || outcome == AUTH_METHOD_BAD)
             break;
         if (client_cert->names[i].is_uri != (names == CERT_SAN_URI))
             continue;
         enum auth_method more = look_up(
             auth_ctx, names == CERT_SAN_URI ? CREDENTIAL_CERT_URI : CREDENTIAL_CERT_DNS,
             client_cert->names[i].text);
-        proof = more == AUTH_METHOD_NONE ? proof : more;
+        outcome = more == AUTH_METHOD_NONE ? outcome : more;
     }
-    if (proof == AUTH_METHOD_NONE && principal->consumer.size == 0)
+    if (outcome == AUTH_METHOD_NONE && principal->consumer.size == 0)
         principal->consumer = client_cert->subject;
-    auth_ctx->valid.has_certificate = proof != AUTH_METHOD_BAD;
-    return proof == AUTH_METHOD_BAD ? AUTH_METHOD_BAD : AUTH_METHOD_GOOD;
+    auth_ctx->valid.has_certificate = outcome != AUTH_METHOD_BAD;
+    return outcome == AUTH_METHOD_BAD ? AUTH_METHOD_BAD : AUTH_METHOD_GOOD;
 }
 
 /* ---- passwords ---- */
@@ -372,7 +375,7 @@ enum auth_method auth_method_by_password(struct auth_ctx *auth_ctx)
         memchr(pair.data, '\0', pair.size) != NULL)
         return AUTH_METHOD_BAD;
     if (auth_ctx->exchange == NULL)
-        return AUTH_METHOD_ASKED;
+        return AUTH_METHOD_PENDING;
     const struct slice user = slice_sub(pair, 0, colon);
     const struct credential *credential =
         consumers_find(consumers, CREDENTIAL_USER, user, auth_ctx->wall_ms);
@@ -386,14 +389,14 @@ enum auth_method auth_method_by_password(struct auth_ctx *auth_ctx)
 
     switch (password_check(auth_ctx->exchange, &query)) {
     case PASSWORD_PENDING:
-        return AUTH_METHOD_ASKED;
+        return AUTH_METHOD_PENDING;
     case PASSWORD_OVERLOADED:
         *auth_ctx->detail = SLICE("password_queue");
         auth_ctx->is_overloaded = true;
-        return AUTH_METHOD_ASKED;
+        return AUTH_METHOD_PENDING;
     case PASSWORD_GOOD:
         if (credential == NULL || credential->is_ambiguous ||
-            recognise(auth_ctx, credential->consumer) != AUTH_METHOD_GOOD)
+            identify_consumer(auth_ctx, credential->consumer) != AUTH_METHOD_GOOD)
             break;
         auth_ctx->valid.user = credential;
         auth_ctx->valid.password = query.password;
@@ -419,32 +422,32 @@ enum auth_method auth_method_by_service(struct auth_ctx *auth_ctx)
     const struct http_message *message = auth_ctx->query->message;
 
     if (auth_ctx->exchange == NULL)
-        return AUTH_METHOD_ASKED;
-    const struct forward_auth_answer *answer =
-        forward_auth_ask(auth_ctx->exchange, plan, auth_ctx->query, auth_ctx->vars);
-    bool shows_any = message_header(message, HTTP_HEADER_AUTHORIZATION) != NULL ||
-                     message_header(message, HTTP_HEADER_COOKIE) != NULL;
+        return AUTH_METHOD_PENDING;
+    const struct forward_auth_decision *decision =
+        forward_auth_check(auth_ctx->exchange, plan, auth_ctx->query, auth_ctx->vars);
+    bool has_credentials = message_header(message, HTTP_HEADER_AUTHORIZATION) != NULL ||
+                           message_header(message, HTTP_HEADER_COOKIE) != NULL;
 
-    if (answer->state == FORWARD_AUTH_PENDING)
-        return AUTH_METHOD_ASKED;
-    if (answer->state == FORWARD_AUTH_FAILED && plan->allows_failure)
+    if (decision->state == FORWARD_AUTH_PENDING)
+        return AUTH_METHOD_PENDING;
+    if (decision->state == FORWARD_AUTH_FAILED && plan->allows_failure)
         return AUTH_METHOD_GOOD;
-    if (answer->state == FORWARD_AUTH_ALLOWED) {
-        auth_ctx->taken = answer->headers;
-        auth_ctx->cookies = answer->cookies;
+    if (decision->state == FORWARD_AUTH_ALLOWED) {
+        auth_ctx->taken = decision->headers;
+        auth_ctx->cookies = decision->cookies;
         return AUTH_METHOD_GOOD;
     }
     auth_ctx->is_unchecked |=
-        answer->state == FORWARD_AUTH_FAILED || answer->is_service_fault;
-    if (answer->detail.size > 0)
-        *auth_ctx->detail = answer->detail;
-    if (answer->status != 0)
-        auth_ctx->denial = answer;
-    if (answer->state != FORWARD_AUTH_UNAUTHENTICATED) {
+        decision->state == FORWARD_AUTH_FAILED || decision->is_service_fault;
+    if (decision->detail.size > 0)
+        *auth_ctx->detail = decision->detail;
+    if (decision->status != 0)
+        auth_ctx->denial = decision;
+    if (decision->state != FORWARD_AUTH_UNAUTHENTICATED) {
         auth_ctx->is_forbidden = true;
         return AUTH_METHOD_BAD;
     }
     for (uint32_t i = 0; i < plan->send.count; i++)
-        shows_any |= message_find(message, plan->send.items[i], NULL) != NULL;
-    return shows_any ? AUTH_METHOD_BAD : AUTH_METHOD_NONE;
+        has_credentials |= message_find(message, plan->send.items[i], NULL) != NULL;
+    return has_credentials ? AUTH_METHOD_BAD : AUTH_METHOD_NONE;
 }

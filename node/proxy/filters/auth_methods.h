@@ -8,7 +8,7 @@
 #include "node/proxy/filters/auth.h"
 #include "pki/sha256.h"
 
-#define GONE_MAX 4u /* credential headers to remove */
+#define AUTH_REMOVED_HEADERS_MAX 4u /* credential headers to remove */
 
 /* A cached token whose signature was verified with this key set. */
 struct seen_token {
@@ -19,18 +19,19 @@ struct seen_token {
 #define SEEN_TOKENS 2048u /* power of two */
 
 /* A cached decision of an auth service. */
-struct told {
+struct cached_decision {
     uint8_t hash[SHA256_SIZE];
     uint64_t until_ms; /* 0: none */
     uint8_t state;
     uint16_t status, header_size, body_size;
     char text[462]; /* the headers, then the body */
 };
-#define TOLD 512u /* power of two */
+#define CACHED_DECISIONS 512u /* power of two */
 
 struct auth_state {
     struct sha256 sha256;
-    struct told told[TOLD];              /* by hash; a collision replaces the entry */
+    struct cached_decision
+        decisions[CACHED_DECISIONS];     /* by hash; a collision replaces the entry */
     struct seen_token seen[SEEN_TOKENS]; /* by hash; a collision replaces the entry */
 };
 
@@ -38,8 +39,8 @@ enum auth_method {
     AUTH_METHOD_NONE,
     AUTH_METHOD_GOOD,
     AUTH_METHOD_BAD,
-    AUTH_METHOD_ASKED /* the result is pending */,
-    PROOFS
+    AUTH_METHOD_PENDING /* the result is pending */,
+    AUTH_METHOD_RESULT_COUNT
 };
 
 /* The state of authenticating one request. */
@@ -56,12 +57,12 @@ struct auth_ctx {
     struct grant_credentials valid;
     struct slice taken;   /* from the auth service: "name: value\r\n" lines */
     struct slice cookies; /* likewise, for the client */
-    const struct forward_auth_answer
-        *denial;                 /* of the auth service, for the client; or NULL */
-    struct slice gone[GONE_MAX]; /* names of headers to remove */
-    unsigned gone_count;
+    const struct forward_auth_decision
+        *denial; /* of the auth service, for the client; or NULL */
+    struct slice removed_headers[AUTH_REMOVED_HEADERS_MAX]; /* names of headers to remove */
+    unsigned removed_header_count;
     uint64_t wall_ms;
-    bool is_asked; /* the result is pending */
+    bool is_pending; /* the result is pending */
     bool has_conflict;
     bool is_disabled; /* a credential is that of a disabled Consumer */
     bool lacks_scope;
@@ -76,7 +77,7 @@ struct auth_state *auth_state_of(struct worker *worker);
 enum auth_method auth_method_by_key(struct auth_ctx *auth_ctx);
 enum auth_method auth_method_by_token(struct auth_ctx *auth_ctx);
 enum auth_method auth_method_by_certificate(struct auth_ctx *auth_ctx);
-/* AUTH_METHOD_ASKED: the exchange resumes once the result is known. The same holds for
+/* AUTH_METHOD_PENDING: the exchange resumes once the result is known. The same holds for
  * auth_method_by_service(). */
 enum auth_method auth_method_by_password(struct auth_ctx *auth_ctx);
 /* Removes basic credentials from the request without checking them. */

@@ -47,30 +47,30 @@ static bool accepts_gzip(const struct http_message *request)
 
 /* A digest covers the uncompressed bytes (RFC 9530), so a client could not verify it after
  * compression. */
-static bool has_digest(const struct http_message *answer)
+static bool has_digest(const struct http_message *response)
 {
     static const struct slice names[] = {
         {"content-digest", 14}, {"repr-digest", 11}, {"digest", 6}, {"content-md5", 11}};
 
     for (unsigned i = 0; i < sizeof names / sizeof names[0]; i++)
-        if (message_find(answer, names[i], NULL) != NULL)
+        if (message_find(response, names[i], NULL) != NULL)
             return true;
     return false;
 }
 
-static bool is_worth_it(const struct compress_plan *compress,
-                        const struct http_message *answer, bool is_head)
+static bool should_compress(const struct compress_plan *compress,
+                            const struct http_message *response, bool is_head)
 {
-    struct slice coding = message_value(answer, HTTP_HEADER_CONTENT_ENCODING);
+    struct slice coding = message_value(response, HTTP_HEADER_CONTENT_ENCODING);
 
-    if ((answer->framing == HTTP_FRAMING_NONE && (!is_head || answer->status != 200)) ||
-        answer->status == 206 ||
+    if ((response->framing == HTTP_FRAMING_NONE && (!is_head || response->status != 200)) ||
+        response->status == 206 ||
         (coding.size > 0 && !slice_equal_nocase(coding, SLICE("identity"))))
         return false;
-    if (answer->has_length && answer->content_length < compress->min_bytes)
+    if (response->has_length && response->content_length < compress->min_bytes)
         return false;
-    return !message_lists(answer, HTTP_HEADER_CACHE_CONTROL, SLICE("no-transform")) &&
-           !has_digest(answer);
+    return !message_lists(response, HTTP_HEADER_CACHE_CONTROL, SLICE("no-transform")) &&
+           !has_digest(response);
 }
 
 /* Returns NULL only if the worker has no compressor and cannot allocate one. */
@@ -121,20 +121,20 @@ static void on_forward(struct filter_ctx *ctx)
     compression->is_accepted = accepts_gzip(ctx->query->message);
 }
 
-static bool on_response(struct filter_ctx *ctx, const struct http_message *answer)
+static bool on_response(struct filter_ctx *ctx, const struct http_message *response)
 {
     struct exchange *exchange = ctx->exchange;
     struct compression *compression = ctx->state;
     const struct compress_plan *compress = ctx->plan->compress;
 
-    if (!compress_has_type(compress, message_value(answer, HTTP_HEADER_CONTENT_TYPE)))
+    if (!compress_has_type(compress, message_value(response, HTTP_HEADER_CONTENT_TYPE)))
         return false;
     exchange_add_change(exchange, SLICE("vary"), SLICE("accept-encoding"), true);
     bool is_head = exchange->method == HTTP_METHOD_HEAD;
     if (!compression->is_accepted || exchange->minor == 0 ||
-        !is_worth_it(compress, answer, is_head))
+        !should_compress(compress, response, is_head))
         return false;
-    struct slice etag = message_value(answer, HTTP_HEADER_ETAG);
+    struct slice etag = message_value(response, HTTP_HEADER_ETAG);
     if (etag.size > 0 && etag.data[0] == '"') {
         etag = arena_printf(&exchange->arena, "W/%.*s", SLICE_ARG(etag));
         if (etag.data == NULL)

@@ -107,7 +107,7 @@ static uint32_t count_headers(struct filter_ctx *ctx)
     return MAX_HEADERS;
 }
 
-static enum filter_result answer_preflight(struct filter_ctx *ctx)
+static enum filter_result respond_to_preflight(struct filter_ctx *ctx)
 {
     static const struct plan reply = {.action = PLAN_RESPOND, .status = 204};
 
@@ -125,8 +125,8 @@ const struct filter_type cors_preflight_filter = {
     .stage = FILTER_STAGE_ROUTE,
     .tcp = FILTER_TCP_SKIP,
     .is_used = is_used,
-    .on_request = answer_preflight,
-    .explain = answer_preflight,
+    .on_request = respond_to_preflight,
+    .explain = respond_to_preflight,
 };
 
 const struct filter_type cors_filter = {

@@ -8,80 +8,78 @@
 #include "node/proxy/exchange/filter.h"
 #include "node/runtime_config/request_method.h"
 
-static bool has_regex_failed(struct dry_run_result *observation)
+static bool has_regex_failed(struct dry_run_result *prediction)
 {
-    if (!match_state_has_failed(observation->query->state))
+    if (!match_state_has_failed(prediction->query->state))
         return false;
-    observation->by = match_state_failure(observation->query->state, observation->arena);
+    prediction->by = match_state_failure(prediction->query->state, prediction->arena);
     return true;
 }
 
-static bool has_invalid_method(struct dry_run_result *observation)
+static bool has_invalid_method(struct dry_run_result *prediction)
 {
-    struct route_query query = *observation->query;
+    struct route_query query = *prediction->query;
 
-    if (request_method_settle(&query, observation->plan, observation->arena) !=
-        GW_MALFORMED)
+    if (request_method_settle(&query, prediction->plan, prediction->arena) != GW_MALFORMED)
         return false;
-    observation->by = SLICE("the method, which must be in upper case");
+    prediction->by = SLICE("the method, which must be in upper case");
     return true;
 }
 
-static bool has_rewrite_failed(struct dry_run_result *observation)
+static bool has_rewrite_failed(struct dry_run_result *prediction)
 {
-    struct template_vars vars = {.runtime = observation->runtime,
-                                 .plan = observation->plan,
-                                 .query = observation->query};
+    struct template_vars vars = {.runtime = prediction->runtime,
+                                 .plan = prediction->plan,
+                                 .query = prediction->query};
 
-    plan_rewrite_target(observation->plan, &vars, observation->arena);
-    return has_regex_failed(observation);
+    plan_rewrite_target(prediction->plan, &vars, prediction->arena);
+    return has_regex_failed(prediction);
 }
 
 static enum filter_result predict(struct filter_ctx *ctx)
 {
-    struct dry_run_result *observation = ctx->dry_run;
+    struct dry_run_result *prediction = ctx->dry_run;
     const struct plan *plan = ctx->plan;
     const struct filter_chain *chain =
-        plan != NULL ? plan->filters
-                     : runtime_config_unrouted_filters(observation->runtime);
+        plan != NULL ? plan->filters : runtime_config_unrouted_filters(prediction->runtime);
 
-    if (has_regex_failed(observation))
+    if (has_regex_failed(prediction))
         return filter_reject(ctx, REASON_REGEX_LIMIT);
     enum filter_result result =
         filter_chain_explain(ctx, chain, FILTER_STAGE_CLIENT, FILTER_STAGE_CLIENT);
     if (result != FILTER_CONTINUE || plan == NULL)
         return result;
-    if (!ctx->is_tcp && has_invalid_method(observation))
+    if (!ctx->is_tcp && has_invalid_method(prediction))
         return filter_reject(ctx, REASON_BAD_REQUEST);
     const bool is_proxied = plan->action == PLAN_PROXY;
     result =
         filter_chain_explain(ctx, chain, FILTER_STAGE_ROUTE,
                              is_proxied ? FILTER_STAGE_UPSTREAM : FILTER_STAGE_TRAFFIC);
     if (result == FILTER_CONTINUE && is_proxied && !ctx->is_tcp &&
-        has_rewrite_failed(observation))
+        has_rewrite_failed(prediction))
         return filter_reject(ctx, REASON_REGEX_LIMIT);
     return result;
 }
 
-void dry_run(struct dry_run_result *observation)
+void dry_run(struct dry_run_result *prediction)
 {
-    const bool is_http = observation->query->listener->mode == LISTENER_HTTP;
-    const struct plan *asked =
-        is_http ? runtime_config_preflight_plan(observation->runtime, observation->query)
+    const bool is_http = prediction->query->listener->mode == LISTENER_HTTP;
+    const struct plan *announced =
+        is_http ? runtime_config_preflight_plan(prediction->runtime, prediction->query)
                 : NULL;
 
-    observation->is_preflight = asked != NULL;
-    if (asked != NULL)
-        observation->plan = asked;
-    if (observation->plan != NULL)
-        observation->service = affinity_service_by_condition(
-            observation->plan, is_http ? observation->query : NULL);
-    struct filter_ctx ctx = {.dry_run = observation,
-                             .plan = observation->plan,
+    prediction->is_preflight = announced != NULL;
+    if (announced != NULL)
+        prediction->plan = announced;
+    if (prediction->plan != NULL)
+        prediction->service = affinity_service_by_condition(
+            prediction->plan, is_http ? prediction->query : NULL);
+    struct filter_ctx ctx = {.dry_run = prediction,
+                             .plan = prediction->plan,
                              .is_tcp = !is_http,
-                             .is_preflight = observation->is_preflight};
+                             .is_preflight = prediction->is_preflight};
     const struct reason_text *text =
         reason_text(predict(&ctx) == FILTER_REJECT ? ctx.reason : REASON_NONE);
-    observation->status = ctx.status != 0 ? ctx.status : text->status;
-    observation->reason = text->word;
+    prediction->status = ctx.status != 0 ? ctx.status : text->status;
+    prediction->reason = text->word;
 }

@@ -5,6 +5,6 @@
 
 #include "node/runtime_config/dry_run_result.h"
 
-void dry_run(struct dry_run_result *observation);
+void dry_run(struct dry_run_result *prediction);
 
 #endif

@@ -21,7 +21,7 @@ struct forward_auth {
     bool is_body_lost;
     bool is_cacheable;
     uint8_t hash[AUTH_HASH];
-    struct forward_auth_answer answer;
+    struct forward_auth_decision decision;
 };
 
 static struct forward_auth *forward_auth_of(struct subrequest *subrequest)
@@ -74,12 +74,12 @@ static bool read_approval(struct forward_auth *forward_auth,
     h1_write_init(&out, exchange->worker->head, CORE_HEAD_BYTES);
     for (uint32_t i = 0; i < forward_auth->plan->take.count; i++)
         write_all_named(&out, message, forward_auth->plan->take.items[i]);
-    if (!keep_lines(exchange, &out, &forward_auth->answer.headers))
+    if (!keep_lines(exchange, &out, &forward_auth->decision.headers))
         return false;
     h1_write_init(&out, exchange->worker->head, CORE_HEAD_BYTES);
     if (forward_auth->plan->relays)
         write_all_named(&out, message, SLICE("set-cookie"));
-    return keep_lines(exchange, &out, &forward_auth->answer.cookies);
+    return keep_lines(exchange, &out, &forward_auth->decision.cookies);
 }
 
 /* The gateway writes framing and its own headers itself. The headers in `take` are only for
@@ -118,9 +118,9 @@ static bool read_denial(struct forward_auth *forward_auth,
     for (size_t i = 0; i < message->header_count; i++)
         if (goes_to_client(forward_auth->plan, &message->headers[i]))
             h1_write_header(&out, message->headers[i].name, message->headers[i].value);
-    if (!keep_lines(forward_auth->exchange, &out, &forward_auth->answer.headers))
+    if (!keep_lines(forward_auth->exchange, &out, &forward_auth->decision.headers))
         return false;
-    forward_auth->answer.status = (uint16_t)message->status;
+    forward_auth->decision.status = (uint16_t)message->status;
     return true;
 }
 
@@ -143,7 +143,7 @@ static void on_body(struct subrequest *subrequest, struct slice piece)
     const size_t size =
         (forward_auth->body == NULL ? 0 : forward_auth->body->size) + piece.size;
 
-    if (forward_auth->answer.status != 0 && !forward_auth->is_body_lost)
+    if (forward_auth->decision.status != 0 && !forward_auth->is_body_lost)
         forward_auth->is_body_lost =
             size > FORWARD_AUTH_BODY_BYTES ||
             !block_append(&subrequest->worker->blocks, &forward_auth->body, piece);
@@ -152,29 +152,29 @@ static void on_body(struct subrequest *subrequest, struct slice piece)
 /* A denial stands once its head has arrived, whatever becomes of its body. */
 static void decide(struct forward_auth *forward_auth, enum subrequest_result result)
 {
-    struct forward_auth_answer *answer = &forward_auth->answer;
+    struct forward_auth_decision *decision = &forward_auth->decision;
     const unsigned status = forward_auth->subrequest.status;
 
     if (result == SUBREQUEST_COMPLETE || (status >= 300 && status < 500)) {
-        answer->state = (uint8_t)state_of(status);
-        if (answer->state == FORWARD_AUTH_FAILED)
-            answer->detail = SLICE("the auth service responded with a 5xx status");
+        decision->state = (uint8_t)state_of(status);
+        if (decision->state == FORWARD_AUTH_FAILED)
+            decision->detail = SLICE("the auth service responded with a 5xx status");
         else if (result != SUBREQUEST_COMPLETE || forward_auth->is_body_lost)
-            answer->detail = SLICE("the auth service's page is incomplete or too large");
+            decision->detail = SLICE("the auth service's page is incomplete or too large");
         else if (forward_auth->body != NULL)
-            answer->body = block_slice(forward_auth->body);
+            decision->body = block_slice(forward_auth->body);
     } else if (result == SUBREQUEST_INVALID && status == 0) { /* it may be a denial */
-        *answer = (struct forward_auth_answer){
+        *decision = (struct forward_auth_decision){
             .state = FORWARD_AUTH_REFUSED,
             .is_service_fault = true,
             .detail = SLICE("invalid HTTP response from the auth service")};
     } else if (result == SUBREQUEST_NO_SOCKET) {
-        *answer = (struct forward_auth_answer){
+        *decision = (struct forward_auth_decision){
             .state = FORWARD_AUTH_REFUSED,
             .is_service_fault = true,
             .detail = SLICE("no socket was available for the auth service")};
     } else {
-        *answer = (struct forward_auth_answer){
+        *decision = (struct forward_auth_decision){
             .state = FORWARD_AUTH_FAILED,
             .detail = SLICE("no response from the auth service")};
     }
@@ -186,9 +186,9 @@ static void on_end(struct subrequest *subrequest, enum subrequest_result result)
 
     decide(forward_auth, result);
     if (forward_auth->is_cacheable && result == SUBREQUEST_COMPLETE &&
-        forward_auth->answer.state != FORWARD_AUTH_FAILED)
-        auth_remember(subrequest->worker, forward_auth->hash, &forward_auth->answer,
-                      core_now_ms(subrequest->worker) + forward_auth->plan->cache_ms);
+        forward_auth->decision.state != FORWARD_AUTH_FAILED)
+        auth_cache_put(subrequest->worker, forward_auth->hash, &forward_auth->decision,
+                       core_now_ms(subrequest->worker) + forward_auth->plan->cache_ms);
     exchange_resume(forward_auth->exchange);
 }
 
@@ -352,21 +352,21 @@ static bool prepare(struct forward_auth *forward_auth, const struct target_servi
     return true;
 }
 
-const struct forward_auth_answer *forward_auth_ask(struct exchange *exchange,
-                                                   const struct forward_plan *plan,
-                                                   const struct route_query *query,
-                                                   const struct template_vars *vars)
+const struct forward_auth_decision *forward_auth_check(struct exchange *exchange,
+                                                       const struct forward_plan *plan,
+                                                       const struct route_query *query,
+                                                       const struct template_vars *vars)
 {
     static const char too_large[] = "the subrequest to the auth service is too large";
-    static const struct forward_auth_answer refused = {
+    static const struct forward_auth_decision refused = {
         .state = FORWARD_AUTH_REFUSED, .detail = {too_large, sizeof too_large - 1}};
-    static const struct forward_auth_answer no_service = {.state = FORWARD_AUTH_FAILED};
+    static const struct forward_auth_decision no_service = {.state = FORWARD_AUTH_FAILED};
     const struct target_service *target =
         runtime_config_service(exchange->serving->runtime, plan->service);
     struct auth_request *request = auth_request_of(exchange);
 
     if (request->forward_auth != NULL)
-        return &request->forward_auth->answer;
+        return &request->forward_auth->decision;
     if (target == NULL)
         return &no_service;
     struct forward_auth *forward_auth =
@@ -379,8 +379,8 @@ const struct forward_auth_answer *forward_auth_ask(struct exchange *exchange,
         return &refused;
     request->forward_auth = forward_auth;
     if (!forward_auth->is_cacheable ||
-        !auth_recall(exchange->worker, forward_auth->hash, &exchange->arena,
-                     &forward_auth->answer))
+        !auth_cache_get(exchange->worker, forward_auth->hash, &exchange->arena,
+                        &forward_auth->decision))
         subrequest_start_later(&forward_auth->subrequest, plan->timeout_ms);
-    return &forward_auth->answer;
+    return &forward_auth->decision;
 }

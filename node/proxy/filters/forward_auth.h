@@ -20,7 +20,7 @@ enum forward_auth_state {
 };
 
 /* The slices last as long as the exchange. Headers are "name: value\r\n" lines. */
-struct forward_auth_answer {
+struct forward_auth_decision {
     uint8_t state; /* enum forward_auth_state */
     bool
         is_service_fault; /* FORWARD_AUTH_REFUSED, but not for what the request contained */
@@ -33,10 +33,10 @@ struct forward_auth_answer {
 
 /* After FORWARD_AUTH_PENDING, exchange_resume follows, and the same call returns the
  * decision. */
-const struct forward_auth_answer *forward_auth_ask(struct exchange *exchange,
-                                                   const struct forward_plan *plan,
-                                                   const struct route_query *query,
-                                                   const struct template_vars *vars);
+const struct forward_auth_decision *forward_auth_check(struct exchange *exchange,
+                                                       const struct forward_plan *plan,
+                                                       const struct route_query *query,
+                                                       const struct template_vars *vars);
 /* The exchange ends: cancels the subrequest and frees the body. */
 void forward_auth_drop(struct exchange *exchange);
 

@@ -245,10 +245,10 @@ static void check_certificate(struct recheck *recheck)
     newest.consumers = lookup_consumers(recheck->runtime);
     auth_method_by_certificate(&before);
     recheck->had_consumer |= before.principal.known != NULL;
-    const enum auth_method proof = auth_method_by_certificate(&now);
-    if (proof == AUTH_METHOD_GOOD)
+    const enum auth_method outcome = auth_method_by_certificate(&now);
+    if (outcome == AUTH_METHOD_GOOD)
         check_owner(recheck, before.principal.known, now.principal.known);
-    else if (proof == AUTH_METHOD_BAD)
+    else if (outcome == AUTH_METHOD_BAD)
         reject(recheck,
                now.is_disabled ? REVOCATION_CONSUMER_DISABLED : REVOCATION_CREDENTIAL);
     else if (recheck->plan == NULL || auth_of(recheck->plan) != NULL)
@@ -281,7 +281,7 @@ static bool is_denied(const struct plan *plan, struct slice client_ip)
         struct addresses_plan readable = *plan->addresses[i];
         const struct addresses_plan *section = &readable;
         readable.denies_all = false;
-        if (addresses_refuse(&section, 1, client_ip) != NULL)
+        if (addresses_find_denying(&section, 1, client_ip) != NULL)
             return true;
     }
     return false;
@@ -302,18 +302,19 @@ static bool is_forbidden(const struct recheck *recheck)
 {
     const struct exchange *exchange = recheck->exchange;
     const struct plan_guard *guard = recheck->plan == NULL ? NULL : recheck->plan->guard;
-    const struct authorize_call call = {.method = exchange->grant->method,
-                                        .path = exchange->grant->path,
-                                        .client_ip = grant_client_ip(exchange),
-                                        .subject = peer_subject(exchange->downstream->peer),
-                                        .principal = &recheck->principal,
-                                        .arena = recheck->scratch};
+    const struct authorize_call request = {.method = exchange->grant->method,
+                                           .path = exchange->grant->path,
+                                           .client_ip = grant_client_ip(exchange),
+                                           .subject =
+                                               peer_subject(exchange->downstream->peer),
+                                           .principal = &recheck->principal,
+                                           .arena = recheck->scratch};
 
     if (guard == NULL || exchange->is_raw || has_new_method(recheck->auth, guard->auth))
         return false;
     for (uint32_t i = 0; i < guard->authorize_count; i++)
         if (!guard->authorize[i].is_dry_run &&
-            !authorize_allows(&guard->authorize[i], &call))
+            !authorize_allows(&guard->authorize[i], &request))
             return true;
     return false;
 }

@@ -10,7 +10,7 @@
 
 #define PARTS_WAIT_MS  150u
 #define TOKENS_WAIT_MS 3000u /* outlasts an election and a new owner's first pause */
-#define BOOKING_TRIES  64u
+#define CHARGE_TRIES   64u
 #define RATE_HEADERS   3u
 
 /* What the response reports of the limit with the fewest requests left; limit 0: nothing.
@@ -55,15 +55,15 @@ static uint64_t seconds_of(uint64_t ns)
     return (ns + 999999999u) / 1000000000u;
 }
 
-static void tell(struct rate_headers *told, uint64_t count,
-                 const struct rate_answer *answer)
+static void update_headers(struct rate_headers *headers, uint64_t count,
+                           const struct rate_answer *outcome)
 {
-    if (told->limit > 0 && told->remaining <= answer->remaining)
+    if (headers->limit > 0 && headers->remaining <= outcome->remaining)
         return;
-    *told = (struct rate_headers){
+    *headers = (struct rate_headers){
         .limit = count,
-        .remaining = answer->remaining,
-        .reset_s = seconds_of(answer->reset_ns),
+        .remaining = outcome->remaining,
+        .reset_s = seconds_of(outcome->reset_ns),
     };
 }
 
@@ -83,7 +83,7 @@ static void count_evicted(struct worker *worker)
 }
 
 /* One limit of a request. */
-struct asked {
+struct limit_check {
     struct slice name; /* empty: it is only counted */
     uint64_t key, owner_key;
     struct token_rule rule;
@@ -92,7 +92,7 @@ struct asked {
     enum token_mode mode;
     bool is_dry_run;
     bool has_no_share; /* the region's quotaShare is 0% */
-    struct rate_answer answer;
+    struct rate_answer outcome;
     bool should_wait; /* its owner has not replied yet */
 };
 
@@ -100,7 +100,7 @@ struct decision {
     struct shared_counters *shared_counters;
     struct rate_headers *headers;
     struct usage_time time;
-    struct asked *asked;
+    struct limit_check *checks;
     uint32_t count;
     uint64_t retry_ns; /* until all limits would admit the request; 0: now */
     enum reason reason;
@@ -110,13 +110,13 @@ struct decision {
 
 /* A Consumer's own rate replaces that of any limit that counts consumers. */
 static void prepare_limit(struct exchange *exchange, const struct template_vars *vars,
-                          const struct rate_limit_plan *limit, struct asked *asked)
+                          const struct rate_limit_plan *limit, struct limit_check *check)
 {
     const struct consumer_rate *own = exchange->own_rate;
     const struct shared_counters *shared_counters = exchange->worker->shared_counters;
     const struct usage_rule rule = rate_limit_usage_rule(limit, own);
 
-    *asked = (struct asked){
+    *check = (struct limit_check){
         .name = limit->name,
         .key = rate_key(limit, exchange, vars),
         .rule = {.whole = rule.rate,
@@ -127,22 +127,22 @@ static void prepare_limit(struct exchange *exchange, const struct template_vars 
         .count = own != NULL && own->count > 0 && limit->key == KEY_CONSUMER ? own->count
                                                                              : limit->count,
         .is_dry_run = limit->is_dry_run};
-    asked->has_no_share = !usage_table_apply_share(&shared_counters->usage,
-                                                   &asked->rule.own, asked->rule.cost);
-    if ((asked->kind & QUOTA_STRICT) == 0 || limit->is_dry_run)
+    check->has_no_share = !usage_table_apply_share(&shared_counters->usage,
+                                                   &check->rule.own, check->rule.cost);
+    if ((check->kind & QUOTA_STRICT) == 0 || limit->is_dry_run)
         return;
-    asked->rule.usage_key = asked->key;
-    asked->mode = atomic_load_explicit(&shared_counters->tokens.mode, memory_order_relaxed);
-    asked->owner_key = (asked->kind & QUOTA_REGIONAL) != 0
+    check->rule.usage_key = check->key;
+    check->mode = atomic_load_explicit(&shared_counters->tokens.mode, memory_order_relaxed);
+    check->owner_key = (check->kind & QUOTA_REGIONAL) != 0
                            ? client_key(limit, exchange, vars, &shared_counters->quotas)
-                           : asked->key;
+                           : check->key;
 }
 
 static void prepare_quota(const struct calendar_quota *quota, struct decision *decision)
 {
     decision->time.wall_ms = time_wall_ms();
     for (unsigned period = 0; period < CALENDAR_PERIODS; period++)
-        decision->asked[decision->count++] = (struct asked){
+        decision->checks[decision->count++] = (struct limit_check){
             .name = period == quota->period ? quota->name : SLICE(""),
             .key = quota->keys[period],
             .rule = {.own = calendar_quota_rule(quota, period, decision->time.wall_ms),
@@ -150,43 +150,43 @@ static void prepare_quota(const struct calendar_quota *quota, struct decision *d
             .count = quota->limit};
 }
 
-static struct quota_rule parts_rule(const struct asked *asked)
+static struct quota_rule parts_rule(const struct limit_check *check)
 {
-    return (struct quota_rule){rate_rule_shared(&asked->rule.whole), asked->kind};
+    return (struct quota_rule){rate_rule_shared(&check->rule.whole), check->kind};
 }
 
-static void ask(const struct exchange *exchange, const struct decision *decision,
-                struct asked *asked)
+static void check_limit(const struct exchange *exchange, const struct decision *decision,
+                        struct limit_check *check)
 {
     struct shared_counters *shared_counters = decision->shared_counters;
     const uint64_t now_ns = decision->time.now_ns;
 
-    if (asked->has_no_share) {
-        asked->answer =
+    if (check->has_no_share) {
+        check->outcome =
             (struct rate_answer){.is_undecided = true, .retry_ns = NS_IN_SECOND};
-    } else if (asked->mode == TOKENS_LOCAL) {
-        asked->answer = usage_table_ask(&shared_counters->usage, &asked->rule.own,
-                                        asked->key, asked->rule.cost, decision->time);
-    } else if (asked->mode == TOKENS_PARTS) {
-        const struct quota_rule rule = parts_rule(asked);
-        asked->answer = quota_table_ask(&shared_counters->quotas, &rule, asked->owner_key,
-                                        asked->rule.cost, time_boot_ms() * NS_IN_MS,
-                                        &asked->should_wait);
+    } else if (check->mode == TOKENS_LOCAL) {
+        check->outcome = usage_table_ask(&shared_counters->usage, &check->rule.own,
+                                         check->key, check->rule.cost, decision->time);
+    } else if (check->mode == TOKENS_PARTS) {
+        const struct quota_rule rule = parts_rule(check);
+        check->outcome = quota_table_ask(&shared_counters->quotas, &rule, check->owner_key,
+                                         check->rule.cost, time_boot_ms() * NS_IN_MS,
+                                         &check->should_wait);
         /* That protocol does not report why a node has no grant. */
-        asked->answer.is_undecided =
-            !asked->answer.is_admitted &&
-            usage_table_ask(&shared_counters->usage, &asked->rule.own, asked->key,
-                            asked->rule.cost, decision->time)
+        check->outcome.is_undecided =
+            !check->outcome.is_admitted &&
+            usage_table_ask(&shared_counters->usage, &check->rule.own, check->key,
+                            check->rule.cost, decision->time)
                 .is_admitted;
     } else {
         const uint64_t age_ns = (time_monotonic_us() - exchange->started_us) * 1000;
-        asked->answer =
-            token_stock_ask(&shared_counters->tokens, &asked->rule, asked->owner_key,
-                            now_ns - age_ns, now_ns, &asked->should_wait);
+        check->outcome =
+            token_stock_ask(&shared_counters->tokens, &check->rule, check->owner_key,
+                            now_ns - age_ns, now_ns, &check->should_wait);
     }
 }
 
-static void ask_all(struct exchange *exchange, struct decision *decision)
+static void check_all(struct exchange *exchange, struct decision *decision)
 {
     bool is_final = false;
 
@@ -195,84 +195,85 @@ static void ask_all(struct exchange *exchange, struct decision *decision)
     decision->reason = REASON_NONE;
     decision->is_over_limit = false;
     decision->headers->limit = 0;
-    for (struct asked *asked = decision->asked; asked < decision->asked + decision->count;
-         asked++) {
-        const struct rate_answer *answer = &asked->answer;
-        ask(exchange, decision, asked);
-        if (asked->is_dry_run || asked->name.size == 0)
+    for (struct limit_check *check = decision->checks;
+         check < decision->checks + decision->count; check++) {
+        const struct rate_answer *outcome = &check->outcome;
+        check_limit(exchange, decision, check);
+        if (check->is_dry_run || check->name.size == 0)
             continue;
-        tell(decision->headers, asked->count, answer);
-        if (answer->is_admitted)
+        update_headers(decision->headers, check->count, outcome);
+        if (outcome->is_admitted)
             continue;
-        if (answer->retry_ns >= decision->retry_ns) {
-            decision->retry_ns = answer->retry_ns;
+        if (outcome->retry_ns >= decision->retry_ns) {
+            decision->retry_ns = outcome->retry_ns;
             decision->reason =
-                asked->rule.own.quota > 0 ? REASON_QUOTA_EXCEEDED : REASON_RATE_LIMITED;
+                check->rule.own.quota > 0 ? REASON_QUOTA_EXCEEDED : REASON_RATE_LIMITED;
         }
-        decision->is_over_limit |= !answer->is_undecided;
-        is_final |= !asked->should_wait;
+        decision->is_over_limit |= !outcome->is_undecided;
+        is_final |= !check->should_wait;
         decision->wait_ms = is_final                      ? 0
-                            : asked->mode == TOKENS_PARTS ? PARTS_WAIT_MS
+                            : check->mode == TOKENS_PARTS ? PARTS_WAIT_MS
                                                           : TOKENS_WAIT_MS;
     }
 }
 
 /* A grant may have ended since it was asked for, so the clock is read again. */
-static bool take_grant(const struct decision *decision, const struct asked *asked)
+static bool take_grant(const struct decision *decision, const struct limit_check *check)
 {
     struct shared_counters *shared_counters = decision->shared_counters;
 
-    if (asked->mode == TOKENS_LOCAL)
+    if (check->mode == TOKENS_LOCAL)
         return true;
-    if (asked->mode == TOKENS_LEASED)
-        return token_stock_take(&shared_counters->tokens, asked->owner_key,
-                                asked->rule.cost, usage_clock_ns());
-    const struct quota_rule rule = parts_rule(asked);
-    return quota_table_take(&shared_counters->quotas, &rule, asked->owner_key,
-                            asked->rule.cost, time_boot_ms() * NS_IN_MS);
+    if (check->mode == TOKENS_LEASED)
+        return token_stock_take(&shared_counters->tokens, check->owner_key,
+                                check->rule.cost, usage_clock_ns());
+    const struct quota_rule rule = parts_rule(check);
+    return quota_table_take(&shared_counters->quotas, &rule, check->owner_key,
+                            check->rule.cost, time_boot_ms() * NS_IN_MS);
 }
 
 /* False: another worker used up a limit meanwhile, and the table is unchanged. A dry run
  * that would have rejected the request is not charged. */
-static bool book_all(const struct decision *decision)
+static bool charge_all(const struct decision *decision)
 {
     struct usage_table *table = &decision->shared_counters->usage;
-    struct asked *const first = decision->asked, *const end = first + decision->count;
-    struct asked *asked;
+    struct limit_check *const first = decision->checks, *const end =
+                                                            first + decision->count;
+    struct limit_check *check;
 
-    for (asked = first; asked < end; asked++) {
-        if (!take_grant(decision, asked))
+    for (check = first; check < end; check++) {
+        if (!take_grant(decision, check))
             return false;
     }
-    for (asked = first; asked < end; asked++) {
-        if (asked->answer.is_admitted)
-            asked->answer.is_admitted =
-                usage_table_take(table, &asked->rule.own, asked->key, asked->rule.cost,
-                                 asked->mode != TOKENS_LOCAL, decision->time);
-        if (!asked->answer.is_admitted && !asked->is_dry_run)
+    for (check = first; check < end; check++) {
+        if (check->outcome.is_admitted)
+            check->outcome.is_admitted =
+                usage_table_take(table, &check->rule.own, check->key, check->rule.cost,
+                                 check->mode != TOKENS_LOCAL, decision->time);
+        if (!check->outcome.is_admitted && !check->is_dry_run)
             break;
     }
-    const bool is_booked = asked == end;
-    while (asked > first) {
-        asked--;
-        if (asked->answer.is_admitted && is_booked)
-            usage_table_commit(table, &asked->rule.own, asked->key, asked->rule.cost,
+    const bool is_charged = check == end;
+    while (check > first) {
+        check--;
+        if (check->outcome.is_admitted && is_charged)
+            usage_table_commit(table, &check->rule.own, check->key, check->rule.cost,
                                decision->time.now_ns);
-        else if (asked->answer.is_admitted)
-            usage_table_give(table, &asked->rule.own, asked->key, asked->rule.cost);
+        else if (check->outcome.is_admitted)
+            usage_table_give(table, &check->rule.own, check->key, check->rule.cost);
     }
-    return is_booked;
+    return is_charged;
 }
 
 static void count_decisions(struct worker *worker, const struct decision *decision)
 {
     for (uint32_t i = 0; i < decision->count; i++) {
-        const struct asked *asked = &decision->asked[i];
-        if (asked->name.size > 0)
-            worker_metrics_limit(&worker->counts, asked->name,
-                                 asked->answer.is_admitted ? LIMIT_ADMITTED
-                                 : asked->is_dry_run       ? LIMIT_WOULD_REFUSE
-                                                           : LIMIT_REFUSED);
+        const struct limit_check *check = &decision->checks[i];
+        if (check->name.size > 0)
+            worker_metrics_limit(&worker->counts, check->name,
+                                 check->outcome.is_admitted ? LIMIT_ADMITTED
+                                 : check->is_dry_run        ? LIMIT_WOULD_REFUSE
+                                                            : LIMIT_REFUSED);
     }
     count_evicted(worker);
 }
@@ -281,16 +282,16 @@ static void count_decisions(struct worker *worker, const struct decision *decisi
  * the request. Two limits of one request whose keys collide would fail every try. */
 static void decide(struct exchange *exchange, struct decision *decision)
 {
-    for (unsigned i = 0; i < BOOKING_TRIES; i++) {
-        ask_all(exchange, decision);
-        if (decision->reason != REASON_NONE || book_all(decision))
+    for (unsigned i = 0; i < CHARGE_TRIES; i++) {
+        check_all(exchange, decision);
+        if (decision->reason != REASON_NONE || charge_all(decision))
             return;
     }
     decision->reason = REASON_RATE_LIMITED;
     decision->retry_ns = NS_IN_SECOND;
 }
 
-#define ASKED_ON_STACK 8u
+#define CHECKS_ON_STACK 8u
 
 static enum filter_result admit(struct filter_ctx *ctx)
 {
@@ -300,21 +301,22 @@ static enum filter_result admit(struct filter_ctx *ctx)
     const struct calendar_quota *quota =
         exchange->own_rate == NULL ? NULL : exchange->own_rate->quota;
     const uint32_t count = plan->rate_limit_count + (quota == NULL ? 0 : CALENDAR_PERIODS);
-    struct asked few[ASKED_ON_STACK]; /* a request that waits comes here many times */
+    struct limit_check
+        few[CHECKS_ON_STACK]; /* a request that waits comes here many times */
 
     if (count == 0)
         return FILTER_CONTINUE;
     struct decision decision = {
         .shared_counters = exchange->worker->shared_counters,
         .headers = &state->headers,
-        .asked = count <= ASKED_ON_STACK
-                     ? few
-                     : arena_alloc(&exchange->arena, count * sizeof *few),
+        .checks = count <= CHECKS_ON_STACK
+                      ? few
+                      : arena_alloc(&exchange->arena, count * sizeof *few),
         .count = plan->rate_limit_count};
-    if (decision.asked == NULL)
+    if (decision.checks == NULL)
         return filter_reject(ctx, REASON_OVERLOADED);
     for (uint32_t i = 0; i < plan->rate_limit_count; i++)
-        prepare_limit(exchange, ctx->vars, &plan->rate_limits[i], &decision.asked[i]);
+        prepare_limit(exchange, ctx->vars, &plan->rate_limits[i], &decision.checks[i]);
     if (quota != NULL)
         prepare_quota(quota, &decision);
     decide(exchange, &decision);
@@ -358,12 +360,12 @@ static bool add_headers(struct filter_ctx *ctx)
 {
     struct exchange *exchange = ctx->exchange;
     const struct rate_state *state = ctx->state;
-    const struct rate_headers *told = &state->headers;
+    const struct rate_headers *headers = &state->headers;
 
-    return told->limit == 0 ||
-           (add_number(exchange, SLICE("ratelimit-limit"), told->limit) &&
-            add_number(exchange, SLICE("ratelimit-remaining"), told->remaining) &&
-            add_number(exchange, SLICE("ratelimit-reset"), told->reset_s));
+    return headers->limit == 0 ||
+           (add_number(exchange, SLICE("ratelimit-limit"), headers->limit) &&
+            add_number(exchange, SLICE("ratelimit-remaining"), headers->remaining) &&
+            add_number(exchange, SLICE("ratelimit-reset"), headers->reset_s));
 }
 
 static void on_release(struct filter_ctx *ctx)

@@ -51,8 +51,8 @@ static bool is_taken(const char *address)
     struct error err;
 
     assert_int_equal(policy_addresses.compile(&compile, &effective, &set, &err), GW_OK);
-    return addresses_refuse(set.addresses, set.addresses_count,
-                            slice_from_string(address)) == NULL;
+    return addresses_find_denying(set.addresses, set.addresses_count,
+                                  slice_from_string(address)) == NULL;
 }
 
 static void who_is_allowed_may_whatever_is_denied(void **state)
