@@ -344,11 +344,12 @@ static const struct field anomaly_fields[] = {
 };
 SCHEMA(anomaly_schema, struct anomaly_policy, "anomaly", .fields = anomaly_fields);
 
+/* A share has no default, so a value that is lost or left out never means 100%. */
 static const struct field fault_delay_fields[] = {
     DURATION(1, struct fault_delay, duration_ms, "duration", .required = true, .min = 1,
              .max = 300000,
              .help = "Time for which a request is held. It counts against timeout."),
-    SHARE(2, struct fault_delay, share, "share", .initial = "100%", .min = 0, .max = 10000,
+    SHARE(2, struct fault_delay, share, "share", .required = true, .min = 0, .max = 10000,
           .help = "Share of the requests to delay."),
     NUMBER(3, struct fault_delay, max_active, "maxActive", .initial = "1000", .min = 1,
            .max = 100000,
@@ -362,7 +363,7 @@ static const struct field fault_abort_fields[] = {
     NUMBER(1, struct fault_abort, status, "status", .initial = "503", .min = 400,
            .max = 599,
            .help = "Status of the response. A TCP connection is closed instead."),
-    SHARE(2, struct fault_abort, share, "share", .initial = "100%", .min = 0, .max = 10000,
+    SHARE(2, struct fault_abort, share, "share", .required = true, .min = 0, .max = 10000,
           .help = "Share of the requests to abort."),
     END,
 };
@@ -370,8 +371,9 @@ SCHEMA(fault_abort_schema, struct fault_abort, "abort", .fields = fault_abort_fi
 
 static const struct field fault_fields[] = {
     SECTION(1, struct fault_policy, delay, "delay", fault_delay_schema,
-            .help = "Holds requests before they are forwarded."),
+            .empty = EMPTY_ENABLES, .help = "Holds requests before they are forwarded."),
     SECTION(2, struct fault_policy, abort, "abort", fault_abort_schema,
+            .empty = EMPTY_ENABLES,
             .help = "Rejects requests with fault_injected, after any delay."),
     END,
 };

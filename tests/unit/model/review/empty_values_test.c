@@ -29,6 +29,12 @@ static void empty_policy_values_are_errors(void **state)
         {"rateLimit: ", ERROR, "rateLimit"},
         {"inFlight: ", ERROR, "inFlight"},
         {"ban: ", ERROR, "ban"},
+        {"fault: {abort: }", ERROR, "share is required"},
+        {"fault: {abort: {}}", ERROR, "share is required"},
+        {"fault: {abort: {share: }}", ERROR, "share is required"},
+        {"fault: {delay: }", ERROR, "is required"},
+        {"fault: {delay: {duration: 1s}}", ERROR, "share is required"},
+        {"fault: {delay: {duration: 1s, share: }}", ERROR, "share is required"},
         {"addresses: {deny: []}", SILENT},
         {"authorize: {rules: []}", SILENT},
         {"authorize: {rules: [{effect: allow}]}", SILENT},
@@ -160,6 +166,7 @@ static void a_variable_that_expands_to_nothing_is_an_error(void **state)
         passes_with_empty_variables("match: {query: [{name: a, exact: '${GW_A}'}]}"));
     assert_false(
         passes_with_empty_variables("auth: {jwt: {jwks: k, audience: ['${GW_A}']}}"));
+    assert_false(passes_with_empty_variables("fault: {abort: {share: '${GW_A}'}}"));
     assert_false(passes_with_empty_variables("addresses: {denyList: {env: GW_A}}"));
     assert_true(
         passes_with_empty_variables("match: {query: [{name: a, exact: '${GW_A:-}'}]}"));

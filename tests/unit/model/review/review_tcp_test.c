@@ -87,10 +87,11 @@ static void a_policy_that_gains_such_a_section_gets_one_warning(void **state)
 static void settings_that_apply_get_no_warning(void **state)
 {
     (void)state;
-    assert_warning(SERVICE,
-                   POLICY("idle: 1s, addresses: {deny: [192.0.2.1]}, fault: {abort: {}}")
-                       TCP("policies: [p]"),
-                   NULL);
+    assert_warning(
+        SERVICE,
+        POLICY("idle: 1s, addresses: {deny: [192.0.2.1]}, fault: {abort: {share: 100%}}")
+            TCP("policies: [p]"),
+        NULL);
     assert_warning(SERVICE, POLICY(LIMITS) LISTENER("policies: [p]") ROUTE(LIMITS), NULL);
     assert_warning(SERVICE PASSTHROUGH, OBJECT("Route", "r", "service: s, " LIMITS), NULL);
 }

@@ -102,7 +102,8 @@ static void an_abort_has_its_status_and_reaches_no_upstream(void **state)
     struct strike strike;
 
     (void)state;
-    start(PROXY "retry: {max: 2}, ban: {after: 1}, fault: {abort: {status: 401}}");
+    start(PROXY
+          "retry: {max: 2}, ban: {after: 1}, fault: {abort: {status: 401, share: 100%}}");
     for (int i = 0; i < 3; i++) {
         write_text(client.fd, GET("/"));
         expect(401, "fault_injected");
@@ -138,8 +139,8 @@ static void only_the_share_is_delayed(void **state)
 static void a_delayed_request_is_forwarded_whole_and_limited_once(void **state)
 {
     (void)state;
-    start(PROXY
-          "rateLimit: {rate: 1/1h}, inFlight: {max: 1}, fault: {delay: {duration: 300ms}}");
+    start(PROXY "rateLimit: {rate: 1/1h}, inFlight: {max: 1}, fault: {delay: {duration: "
+                "300ms, share: 100%}}");
     const uint64_t start_ms = time_monotonic_ms();
     write_text(client.fd,
                "POST /a?b HTTP/1.1\r\nHost: a\r\nX-C: d\r\nContent-Length: 4\r\n\r\nbody");
@@ -154,7 +155,8 @@ static void a_delayed_request_is_forwarded_whole_and_limited_once(void **state)
 static void an_abort_follows_the_delay(void **state)
 {
     (void)state;
-    start(PROXY "fault: {delay: {duration: 200ms}, abort: {status: 429}}");
+    start(PROXY "fault: {delay: {duration: 200ms, share: 100%}, abort: {status: 429, "
+                "share: 100%}}");
     const uint64_t start_ms = time_monotonic_ms();
     write_text(client.fd, GET("/") GET("/"));
     expect(429, "fault_injected");
@@ -165,7 +167,7 @@ static void an_abort_follows_the_delay(void **state)
 static void the_timeout_ends_a_delay(void **state)
 {
     (void)state;
-    start(PROXY "timeout: 100ms, fault: {delay: {duration: 1m}}");
+    start(PROXY "timeout: 100ms, fault: {delay: {duration: 1m, share: 100%}}");
     write_text(client.fd, "POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 4\r\n\r\nbody");
     expect(504, "request_timeout");
     assert_false(is_readable(listening, 0));
@@ -174,7 +176,7 @@ static void the_timeout_ends_a_delay(void **state)
 static void a_delay_counts_against_the_timeout(void **state)
 {
     (void)state;
-    start(PROXY "timeout: 20s, fault: {delay: {duration: 300ms}}");
+    start(PROXY "timeout: 20s, fault: {delay: {duration: 300ms, share: 100%}}");
     write_text(client.fd, GET("/"));
     const char *header = strstr(serve("\r\n\r\n", OK), "gw-timeout-ms: ");
     assert_non_null(header);
@@ -188,7 +190,7 @@ static void delays_are_bounded_and_end_when_the_client_leaves(void **state)
     static struct guest guest;
 
     (void)state;
-    start(LOCAL "fault: {delay: {duration: 1m, maxActive: 1}}");
+    start(LOCAL "fault: {delay: {duration: 1m, maxActive: 1, share: 100%}}");
     guest_open(&guest, gateway.port);
     const struct guest_call *first = guest_ask(&guest, "GET", "/");
     assert_int_equal(guest_get(&guest, "/")->status, 200);
@@ -207,7 +209,8 @@ static void a_grpc_client_gets_a_grpc_status(void **state)
                                  GUEST_NV("grpc-timeout", "20m")};
 
     (void)state;
-    start(PROXY "fault: {delay: {duration: 500ms}, abort: {status: 403}}");
+    start(PROXY "fault: {delay: {duration: 500ms, share: 100%}, abort: {status: 403, "
+                "share: 100%}}");
     guest_open(&guest, gateway.port);
     struct guest_call *call = guest_ask_with(&guest, "POST", "/", "words", 0, fields, 1);
     GUEST_WAIT(&guest, call->is_closed);
@@ -223,7 +226,7 @@ static void a_tcp_connection_is_delayed(void **state)
     const uint64_t start_ms = time_monotonic_ms();
 
     (void)state;
-    start_tcp("fault: {delay: {duration: 300ms}}");
+    start_tcp("fault: {delay: {duration: 300ms, share: 100%}}");
     write_text(client.fd, "ping");
     assert_string_equal(serve("ping", "pong"), "ping");
     assert_true(time_monotonic_ms() - start_ms >= 280);
@@ -233,7 +236,7 @@ static void a_tcp_connection_is_delayed(void **state)
 static void a_tcp_connection_is_aborted(void **state)
 {
     (void)state;
-    start_tcp("fault: {abort: {}}");
+    start_tcp("fault: {abort: {share: 100%}}");
     assert_true(visitor_is_closed(&client));
     assert_false(is_readable(listening, 0));
 }

@@ -237,7 +237,8 @@ static void a_new_password_ends_a_tunnel_but_a_new_salt_does_not(void **state)
     assert_ends(ann, "credential_revoked");
 }
 
-#define DELAYED(auth) ROUTE("auth: {" auth "}, fault: {delay: {duration: 1m}}") CANARY
+#define DELAYED(auth) \
+    ROUTE("auth: {" auth "}, fault: {delay: {duration: 1m, share: 100%}}") CANARY
 
 static struct visitor *send_delayed(const char *headers)
 {
