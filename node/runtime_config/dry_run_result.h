@@ -22,14 +22,15 @@ struct dry_run_result {
     unsigned status;                      /* of the rejection */
     struct slice reason;                  /* its reason code; empty: no rejection */
     struct slice by;     /* what rejects it, "Policy/partners"; may be empty */
-    struct slice doubts; /* what only a real request can show: ", if …" */
+    struct slice doubts; /* conditions (", if …"), then injected faults ("; …") */
 };
 
 static inline void dry_run_result_add_condition(struct dry_run_result *result,
                                                 struct slice section, const char *condition)
 {
-    result->doubts = arena_printf(result->arena, "%.*s, if %.*s %s",
-                                  SLICE_ARG(result->doubts), SLICE_ARG(section), condition);
+    result->doubts =
+        arena_printf(result->arena, "%.*s%s if %.*s %s", SLICE_ARG(result->doubts),
+                     result->doubts.size > 0 ? " and" : ",", SLICE_ARG(section), condition);
 }
 
 #endif

@@ -44,7 +44,7 @@ check "it is counted" wait_until 5 counted
 foreseen() { gw 1 explain GET http://demo.example/hello "${@:2}" | grep -qx "result  *$1"; }
 check "explain foresees it" foreseen '403 address_denied by Policy/listed' --from 127.0.0.3
 check "and who passes" foreseen proxy --from 127.0.0.20
-check "and says what it was not told" foreseen "proxy, if Policy/neighbours allows the client's address (--from), if Policy/listed .*"
+check "and says what it was not told" foreseen "proxy, if Policy/neighbours allows the client's address (--from) and if Policy/listed .*"
 expect 8 "from nowhere it explains nothing" gw 1 explain GET http://demo.example/hello --from nowhere
 gw 1 -q bans add 127.0.0.20 --reason story --for 1h
 check "it foresees a ban" wait_until 10 foreseen '403 banned' --from 127.0.0.20

@@ -426,8 +426,9 @@ static struct slice result_of(const struct dry_run_result *observation,
     }
     if (is_http)
         snprintf(how, sizeof how, "%u", prediction->status);
-    return arena_printf(observation->arena, "%s %.*s%.*s", how,
-                        SLICE_ARG(prediction->reason), SLICE_ARG(prediction->note));
+    return arena_printf(observation->arena, "%s %.*s%.*s%.*s", how,
+                        SLICE_ARG(prediction->reason), SLICE_ARG(prediction->note),
+                        SLICE_ARG(observation->doubts));
 }
 
 /* "status" and "reason" are absent unless the gateway itself sends an HTTP response. */

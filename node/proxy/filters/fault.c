@@ -7,6 +7,7 @@
 #include "node/proxy/exchange/filter.h"
 
 #include "base/hash.h"
+#include "http/grpc.h"
 
 #define SHARE_ALL 10000u
 
@@ -94,36 +95,83 @@ static enum filter_result on_request(struct filter_ctx *ctx)
     return filter_reject_with(ctx, config->status, REASON_FAULT_INJECTED);
 }
 
-static void describe(struct filter_ctx *ctx, const char *verb, uint32_t share,
-                     const char *preposition, const char *value)
+/* The deadline that a delay counts against; 0: none. */
+static uint64_t predict_timeout_ms(const struct filter_ctx *ctx)
+{
+    const struct http_message *message = ctx->dry_run->query->message;
+    const uint64_t route_ms = ctx->plan->timeout_ms;
+    uint64_t client_ms;
+
+    if (ctx->is_tcp)
+        return 0;
+    if (grpc_is_call(message_value(message, HTTP_HEADER_CONTENT_TYPE)) &&
+        grpc_timeout(message_value(message, HTTP_HEADER_GRPC_TIMEOUT), &client_ms) &&
+        client_ms > 0 && (route_ms == 0 || client_ms < route_ms))
+        return client_ms;
+    return route_ms;
+}
+
+static void describe_delay(struct filter_ctx *ctx, const char *subject)
 {
     const struct fault_config *config = ctx->config;
     struct dry_run_result *dry_run = ctx->dry_run;
-    char percent[UNIT_TEXT_SIZE];
+    char share[UNIT_TEXT_SIZE], duration[UNIT_TEXT_SIZE];
 
-    if (share == 0)
-        return;
-    share_print(share, percent);
-    dry_run->doubts =
-        arena_printf(dry_run->arena, "%.*s, but %.*s %s %s%s%s", SLICE_ARG(dry_run->doubts),
-                     SLICE_ARG(config->name), verb, percent, preposition, value);
+    share_print(config->delay_share, share);
+    duration_print(config->delay_ms, duration);
+    dry_run->doubts = arena_printf(dry_run->arena, "%.*s; %.*s delays %s of %s by %s",
+                                   SLICE_ARG(dry_run->doubts), SLICE_ARG(config->name),
+                                   share, subject, duration);
 }
 
-/* Predicts an abort only if it is certain, and otherwise states the shares. */
+static void describe_timeout(struct dry_run_result *dry_run, uint64_t timeout_ms)
+{
+    char timeout[UNIT_TEXT_SIZE];
+
+    duration_print(timeout_ms, timeout);
+    dry_run->doubts = arena_printf(dry_run->arena, "%.*s (they time out after %s)",
+                                   SLICE_ARG(dry_run->doubts), timeout);
+}
+
+static void describe_abort(struct filter_ctx *ctx, const char *subject)
+{
+    const struct fault_config *config = ctx->config;
+    struct dry_run_result *dry_run = ctx->dry_run;
+    char share[UNIT_TEXT_SIZE], status[UNIT_TEXT_SIZE];
+
+    share_print(config->abort_share, share);
+    status_print(config->status, status);
+    const struct slice clause = config->delay_share > 0
+                                    ? arena_printf(dry_run->arena, " and aborts %s", share)
+                                    : arena_printf(dry_run->arena, "; %.*s aborts %s of %s",
+                                                   SLICE_ARG(config->name), share, subject);
+    dry_run->doubts = arena_printf(dry_run->arena, "%.*s%.*s%s%s",
+                                   SLICE_ARG(dry_run->doubts), SLICE_ARG(clause),
+                                   ctx->is_tcp ? "" : " with ", ctx->is_tcp ? "" : status);
+}
+
+/* Predicts a timeout or an abort only if its share is 100%, and otherwise states the share.
+ * Assumes that the section is below `maxActive`. */
 static enum filter_result explain(struct filter_ctx *ctx)
 {
     const struct fault_config *config = ctx->config;
-    char duration[UNIT_TEXT_SIZE], status[UNIT_TEXT_SIZE];
+    const char *subject = ctx->is_tcp ? "connections" : "requests";
+    const uint64_t timeout_ms = predict_timeout_ms(ctx);
 
+    if (config->delay_share > 0) {
+        describe_delay(ctx, subject);
+        if (timeout_ms > 0 && config->delay_ms >= timeout_ms) {
+            describe_timeout(ctx->dry_run, timeout_ms);
+            if (config->delay_share == SHARE_ALL)
+                return filter_reject_with(ctx, 504, REASON_REQUEST_TIMEOUT);
+        }
+    }
     if (config->abort_share == SHARE_ALL) {
         ctx->dry_run->by = config->name;
         return filter_reject_with(ctx, config->status, REASON_FAULT_INJECTED);
     }
-    duration_print(config->delay_ms, duration);
-    status_print(config->status, status);
-    describe(ctx, "delays", config->delay_share, " by ", duration);
-    describe(ctx, "aborts", config->abort_share, ctx->is_tcp ? "" : " with ",
-             ctx->is_tcp ? "" : status);
+    if (config->abort_share > 0)
+        describe_abort(ctx, subject);
     return FILTER_CONTINUE;
 }
 
