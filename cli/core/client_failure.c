@@ -3,13 +3,15 @@
 
 #include "model/value/diagnostics.h"
 
-/* Returns the command that lists what the command `words` did not find. */
+/* Returns where to look for what the command `words` did not find. */
 static const char *not_found_hint(const char *words)
 {
     static const struct {
         const char *words, *next;
     } lists[] = {
         {"cluster token revoke", "gwctl cluster token list"},
+        {"explain request",
+         "search the access log for the ID, or query the node that handled the request"},
         {"rollback", "gwctl history"},
         {"watch", "gwctl history"},
         {"history", "gwctl history"},

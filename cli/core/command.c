@@ -87,6 +87,20 @@ static const struct option *find_option(const struct option *options, const char
     return NULL;
 }
 
+/* Reports a wrong number of arguments. */
+static int fail_arguments(const struct invocation *invocation)
+{
+    const struct command *command = invocation->command;
+
+    if (command->max_arguments != 0)
+        return fail_help(command, "usage: gwctl %s %s", command->words, command->arguments);
+    if (find_option(command->options, "--file", strlen("--file")) != NULL)
+        return fail_help(command, "unexpected argument '%s'; usage: gwctl %s -f FILE",
+                         invocation->arguments[0], command->words);
+    return fail_help(command, "unexpected argument '%s'; usage: gwctl %s [options]",
+                     invocation->arguments[0], command->words);
+}
+
 static void print_options(const struct option *options)
 {
     for (; options != NULL && options->name != NULL; options++) {
@@ -435,8 +449,7 @@ int command_parse(int argc, char **argv, struct invocation *ret_invocation, bool
     if (invocation.argument_count < invocation.command->min_arguments ||
         (invocation.command->max_arguments != COMMAND_ARGUMENTS_ANY &&
          invocation.argument_count > invocation.command->max_arguments)) {
-        return fail_help(invocation.command, "usage: gwctl %s %s",
-                         invocation.command->words, invocation.command->arguments);
+        return fail_arguments(&invocation);
     }
     *ret_invocation = invocation;
     return EXIT_OK;

@@ -35,7 +35,7 @@
     {"--dry-run", 0, NULL, "Check the change and print it, without applying it."},         \
         {"--if-revision", 0, "R",                                                          \
          "Fail if an affected object changed after this revision."},                       \
-        {"--wait", 0, "WHOM",                                                              \
+        {"--wait", 0, "SCOPE",                                                             \
          "Wait for quorum (committed), or region or all (served by every live node "       \
          "there) (default: quorum)."},                                                     \
         {"--request-id", 0, "ID",                                                          \
