@@ -359,7 +359,9 @@ static void update_faults(struct control *control)
 
     buffer_init(&labels, 256);
     for (int kind = 1; kind < FAULT_KINDS; kind++)
-        set(control, "gw_faults_armed", "Fault points that are armed on this node.",
+        set(control, "gw_faults_armed",
+            "Fault points that drills have armed on this node. The fault section of a "
+            "Route or Policy is not counted.",
             label(&labels, "kind", fault_kind_name((enum fault_kind)kind)),
             faults_armed(&faults_state(control)->faults, (enum fault_kind)kind));
     buffer_deinit(&labels);
