@@ -26,9 +26,6 @@ struct log_pair {
 #define LOG_SLICE(k, v) ((struct log_pair){.key = (k), .type = LOG_PAIR_SLICE, .text = (v)})
 #define LOG_U64(k, v) \
     ((struct log_pair){.key = (k), .type = LOG_PAIR_UNSIGNED, .number = (uint64_t)(v)})
-#define LOG_I64(k, v)   \
-    ((struct log_pair){ \
-        .key = (k), .type = LOG_PAIR_SIGNED, .number = (uint64_t)(int64_t)(v)})
 /* What happened, as a sentence for people. Tools match `event`, which never changes, so
  * only the message may be reworded. It comes last, so the other pairs keep their order. */
 #define LOG_MESSAGE(text) LOG_STR("message", text)

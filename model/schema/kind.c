@@ -19,11 +19,6 @@ const char *kind_word(enum kind kind)
     return kind < KIND_COUNT ? kinds[kind].word : "none";
 }
 
-const char *kind_plural(enum kind kind)
-{
-    return kind < KIND_COUNT ? kinds[kind].plural : "none";
-}
-
 enum kind kind_by_name(struct slice name)
 {
     for (int i = 0; i < KIND_COUNT; i++)

@@ -30,9 +30,8 @@ enum kind {
     KIND_NONE = KIND_COUNT
 };
 
-const char *kind_name(enum kind kind);   /* "Route" */
-const char *kind_word(enum kind kind);   /* "route", as in stored keys and URLs */
-const char *kind_plural(enum kind kind); /* "routes" */
+const char *kind_name(enum kind kind); /* "Route" */
+const char *kind_word(enum kind kind); /* "route", as in stored keys and URLs */
 /* Accepts the singular or the plural, in any case. Returns KIND_NONE for an unknown name.
  */
 enum kind kind_by_name(struct slice name);

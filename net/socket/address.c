@@ -155,16 +155,6 @@ void address_set_port(struct address *address, uint16_t port)
         address->ip4.sin_port = htons(port);
 }
 
-bool address_is_loopback(const struct address *address)
-{
-    if (address->any.sa_family == AF_INET)
-        return ntohl(address->ip4.sin_addr.s_addr) >> 24 == 127;
-    if (address->any.sa_family != AF_INET6)
-        return false;
-    const struct in6_addr *ip = &address->ip6.sin6_addr;
-    return IN6_IS_ADDR_LOOPBACK(ip) || (IN6_IS_ADDR_V4MAPPED(ip) && ip->s6_addr[12] == 127);
-}
-
 bool address_equal(const struct address *a, const struct address *b)
 {
     if (a->any.sa_family != b->any.sa_family || address_port(a) != address_port(b))

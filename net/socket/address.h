@@ -48,7 +48,6 @@ bool address_is_numeric(struct slice text);
 const char *address_format(const struct address *address, char *out);
 uint16_t address_port(const struct address *address);
 void address_set_port(struct address *address, uint16_t port);
-bool address_is_loopback(const struct address *address);
 bool address_equal(const struct address *a, const struct address *b);
 /* A socket's local and remote address. They return false unless it is an IP socket. */
 bool address_of_socket(int fd, struct address *ret_address);

@@ -177,24 +177,12 @@ enum result frame_end(struct frame_writer *writer)
     }
     frame_head(writer->out.data + begun, (uint8_t)writer->out.data[begun + 4],
                (uint32_t)(writer->out.size - begun - FRAME_HEAD_SIZE));
-    enum result result = writer->corks == 0 ? flush(writer) : GW_OK;
+    enum result result = flush(writer);
     if (result == GW_OK)
         writer->frame_count++;
     else
         writer->out.size = begun;
     return result;
-}
-
-void frame_cork(struct frame_writer *writer)
-{
-    writer->corks++;
-}
-
-enum result frame_uncork(struct frame_writer *writer)
-{
-    if (writer->corks > 0)
-        writer->corks--;
-    return writer->corks == 0 ? flush(writer) : GW_OK;
 }
 
 size_t frame_writer_pending(const struct frame_writer *writer)

@@ -45,24 +45,19 @@ struct frame_writer {
     struct stream *stream; /* borrowed; NULL: only buffer (tests) */
     struct buffer out;
     size_t begun; /* offset of the head of an open frame, SIZE_MAX: none */
-    unsigned corks;
     uint64_t frame_count;
 };
 
-/* `limit` bounds the bytes that are buffered while corked. */
+/* `limit` bounds the bytes that the writer buffers; 0: no limit. */
 void frame_writer_init(struct frame_writer *writer, struct stream *stream, size_t limit);
 void frame_writer_deinit(struct frame_writer *writer);
-/* Writes one frame, immediately unless corked. GW_LIMIT: the queue is full and nothing was
+/* Writes one frame. GW_LIMIT: the queue is full and nothing was
  * written. GW_CLOSED: as for stream_write(). */
 enum result frame_write(struct frame_writer *writer, uint8_t type, struct slice body);
 /* A frame written in place: append the body to the buffer, then end. */
 struct buffer *frame_begin(struct frame_writer *writer, uint8_t type);
 /* GW_TOO_LARGE when the body did not fit: the frame is dropped. */
 enum result frame_end(struct frame_writer *writer);
-/* Corks nest, and the last uncork flushes. If that fails (GW_LIMIT), the buffered frames
- * are kept and sent before the next frame. */
-void frame_cork(struct frame_writer *writer);
-enum result frame_uncork(struct frame_writer *writer);
 /* The bytes that are buffered and not yet passed to the stream. */
 size_t frame_writer_pending(const struct frame_writer *writer);
 

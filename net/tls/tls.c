@@ -412,11 +412,6 @@ void tls_context_unref(struct tls_context *tls)
     free(tls);
 }
 
-bool tls_context_is_server(const struct tls_context *tls)
-{
-    return tls->is_server;
-}
-
 static bool expect_names(SSL *ssl, const struct tls_expect *expect)
 {
     const char *sni = expect->sni != NULL ? expect->sni : expect->hostname;

@@ -84,7 +84,6 @@ enum result tls_context_admin_client(const struct tls_self *self,
                                      struct tls_context **ret_tls, struct error *err);
 struct tls_context *tls_context_ref(struct tls_context *tls);
 void tls_context_unref(struct tls_context *tls);
-bool tls_context_is_server(const struct tls_context *tls);
 
 /* The server identity that a client expects. All zero accepts any certificate that the CA
  * signed. Strings are copied. */

@@ -26,13 +26,6 @@ struct discovered *discovered_new(void)
     return discovered;
 }
 
-struct discovered *discovered_ref(struct discovered *discovered)
-{
-    if (discovered != NULL)
-        atomic_fetch_add_explicit(&discovered->references, 1, memory_order_relaxed);
-    return discovered;
-}
-
 void discovered_unref(struct discovered *discovered)
 {
     if (discovered == NULL ||

@@ -33,7 +33,6 @@ struct discovered {
 
 /* Returns one reference, or NULL when out of memory. */
 struct discovered *discovered_new(void);
-struct discovered *discovered_ref(struct discovered *discovered);
 /* Accepts NULL. */
 void discovered_unref(struct discovered *discovered);
 /* Copies the addresses. Call it only before the table is shared. False: out of memory. */

@@ -162,11 +162,6 @@ struct slice runtime_config_node_region(const struct runtime_config *runtime)
     return runtime->node_region;
 }
 
-struct slice runtime_config_node_zone(const struct runtime_config *runtime)
-{
-    return runtime->node_zone;
-}
-
 const struct runtime_config_settings *
 runtime_config_settings(const struct runtime_config *runtime)
 {

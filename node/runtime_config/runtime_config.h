@@ -507,7 +507,6 @@ const struct breaker_rules *runtime_config_path_rules(const struct runtime_confi
 bool runtime_config_shares_rates(const struct runtime_config *runtime);
 struct slice runtime_config_node_name(const struct runtime_config *runtime);
 struct slice runtime_config_node_region(const struct runtime_config *runtime);
-struct slice runtime_config_node_zone(const struct runtime_config *runtime);
 const struct runtime_config_settings *
 runtime_config_settings(const struct runtime_config *runtime);
 /* Warnings about settings that will not work as written, for the log: "Route/hello: …". */

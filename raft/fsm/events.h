@@ -11,7 +11,6 @@
 
 #include "raft/fsm/command.h"
 
-#define EVENT_PREFIX     SLICE("_event/")
 #define EVENTS_KEY       SLICE("_events")
 #define EVENT_TEXT_LIMIT 512 /* bytes per text; longer ones are truncated */
 #define FORMAT_AUDIT     5

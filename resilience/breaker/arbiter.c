@@ -427,14 +427,3 @@ struct arbiter_counters arbiter_counters(const struct arbiter *arbiter)
 {
     return arbiter->counters;
 }
-
-bool arbiter_votes(const struct arbiter *arbiter, struct slice key,
-                   struct node_vote votes[VOTES_MAX], size_t *ret_count)
-{
-    const struct subject *subject = table_get(&arbiter->subjects, key);
-
-    if (subject == NULL)
-        return false;
-    *ret_count = arbiter_gather(arbiter, subject, votes);
-    return true;
-}

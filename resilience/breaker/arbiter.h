@@ -89,8 +89,5 @@ struct arbiter_counters { /* all monotonic */
     uint64_t delayed; /* turns cut short by the rate limit */
 };
 struct arbiter_counters arbiter_counters(const struct arbiter *arbiter);
-/* Returns the votes on a key and their tally, for display; false if the key is unknown. */
-bool arbiter_votes(const struct arbiter *arbiter, struct slice key,
-                   struct node_vote votes[VOTES_MAX], size_t *ret_count);
 
 #endif

@@ -21,10 +21,9 @@
 
 #include <stdatomic.h>
 
-#define FAILURE_TABLE_WAYS      4u
-#define FAILURE_TABLE_SETS      (1u << 15)
-#define FAILURE_TABLE_TRAY      256u
-#define FAILURE_TABLE_AFTER_MAX 10000u /* the largest `after` that the schema allows */
+#define FAILURE_TABLE_WAYS 4u
+#define FAILURE_TABLE_SETS (1u << 15)
+#define FAILURE_TABLE_TRAY 256u
 
 /* One ban section, compiled. */
 struct ban_plan {

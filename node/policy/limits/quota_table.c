@@ -236,17 +236,6 @@ bool quota_table_take(struct quota_table *table, const struct quota_rule *rule,
     return false;
 }
 
-void quota_table_give(struct quota_table *table, const struct quota_rule *rule,
-                      uint64_t key, uint64_t cost, uint64_t now_ns)
-{
-    struct quota_place *place = find(table, stored(key));
-    struct view view = look(table, rule, place, now_ns);
-
-    if (place != NULL && view.parts > 0)
-        atomic_fetch_sub_explicit(&place->due_ns, price_of(rule, view.parts, cost),
-                                  memory_order_relaxed);
-}
-
 uint32_t quota_table_usable(const struct quota_table *table, const struct quota_rule *rule,
                             uint64_t key, uint64_t now_ns)
 {

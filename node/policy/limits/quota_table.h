@@ -65,8 +65,6 @@ struct rate_answer quota_table_ask(struct quota_table *table, const struct quota
 /* False: since the check, other requests took the tokens or the grant expired. */
 bool quota_table_take(struct quota_table *table, const struct quota_rule *rule,
                       uint64_t key, uint64_t cost, uint64_t now_ns);
-void quota_table_give(struct quota_table *table, const struct quota_rule *rule,
-                      uint64_t key, uint64_t cost, uint64_t now_ns);
 
 /* The part of the limit that the node may admit now. */
 uint32_t quota_table_usable(const struct quota_table *table, const struct quota_rule *rule,

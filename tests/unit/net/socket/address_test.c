@@ -53,20 +53,6 @@ static void other_texts_are_refused_with_a_sentence(void **state)
     assert_int_equal(port, 80);
 }
 
-static void loopback_is_told_apart(void **state)
-{
-    struct address address;
-    struct error err;
-
-    (void)state;
-    address_parse(SLICE("127.9.9.9:1"), &address, &err);
-    assert_true(address_is_loopback(&address));
-    address_parse(SLICE("[::ffff:127.0.0.1]:1"), &address, &err);
-    assert_true(address_is_loopback(&address));
-    address_parse(SLICE("128.0.0.1:1"), &address, &err);
-    assert_false(address_is_loopback(&address));
-}
-
 static size_t found;
 static bool done;
 
@@ -110,7 +96,6 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(numeric_addresses_are_read_and_printed),
         cmocka_unit_test(other_texts_are_refused_with_a_sentence),
-        cmocka_unit_test(loopback_is_told_apart),
         cmocka_unit_test(names_are_looked_up_on_the_loop),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
