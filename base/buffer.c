@@ -51,6 +51,13 @@ void buffer_deinit(struct buffer *buffer)
     *buffer = (struct buffer){.limit = buffer->limit};
 }
 
+void buffer_wipe(struct buffer *buffer)
+{
+    if (buffer->data != NULL)
+        explicit_bzero(buffer->data, buffer->capacity);
+    buffer_deinit(buffer);
+}
+
 void buffer_reset(struct buffer *buffer)
 {
     buffer->size = 0;

@@ -16,6 +16,8 @@ struct buffer {
 
 void buffer_init(struct buffer *buffer, size_t limit);
 void buffer_deinit(struct buffer *buffer);
+/* Like buffer_deinit(), but first overwrites the memory. For buffers that hold secrets. */
+void buffer_wipe(struct buffer *buffer);
 /* Empties, keeps the memory, clears `failed`. */
 void buffer_reset(struct buffer *buffer);
 

@@ -56,13 +56,6 @@ static bool decode_wide(struct buffer *out, struct slice text, struct encoding e
     return at == text.size;
 }
 
-static void wipe(struct buffer *buffer)
-{
-    if (buffer->data != NULL)
-        explicit_bzero(buffer->data, buffer->capacity);
-    buffer_deinit(buffer);
-}
-
 bool text_next_line(struct slice *rest, struct slice *ret_line)
 {
     size_t size = 0;
@@ -114,7 +107,7 @@ enum result text_append_normalized(struct buffer *out, struct slice text, struct
         append_lines(out, text);
     if (result == GW_OK && (decoded.failed || out->failed))
         result = error_set(err, GW_NO_MEMORY, "convert text to UTF-8: out of memory");
-    wipe(&decoded);
+    buffer_wipe(&decoded);
     return result;
 }
 
@@ -127,11 +120,11 @@ enum result text_normalize(struct buffer *text, struct error *err)
     buffer_init(&normal, 0);
     const enum result result = text_append_normalized(&normal, buffer_slice(text), err);
     if (result != GW_OK) {
-        wipe(&normal);
+        buffer_wipe(&normal);
         return result;
     }
     normal.limit = text->limit;
-    wipe(text);
+    buffer_wipe(text);
     *text = normal;
     return GW_OK;
 }

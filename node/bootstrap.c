@@ -65,7 +65,7 @@ static enum result check_token(const struct arguments *arguments,
     const bool is_foreign =
         read_token(arguments->join_token_file, 0, &text, &token, &ignored) == GW_OK &&
         ca_history_find(data_dir, token.ca_sha256, &is_ours, &ignored) == GW_OK && !is_ours;
-    key_buffer_wipe(&text);
+    buffer_wipe(&text);
     token_wipe(&token);
     if (!is_foreign)
         return GW_OK;
@@ -225,7 +225,7 @@ static enum result join(const struct arguments *arguments, struct offline_option
     if (err->code == GW_OK && check_ports(&options, err) == GW_OK &&
         offline_join(&options, ret_made, err) != GW_OK)
         explain_join_failure(err);
-    key_buffer_wipe(&text);
+    buffer_wipe(&text);
     token_wipe(&token);
     return err->code;
 }

@@ -147,7 +147,7 @@ static enum result resolve(struct files_change *change, struct error *err)
     *err = sealing.key_err;
     if (sealing.content.failed)
         error_set(err, GW_NO_MEMORY, "out of memory");
-    key_buffer_wipe(&sealing.content);
+    buffer_wipe(&sealing.content);
     buffer_deinit(&sealing.key);
     return err->code;
 }

@@ -70,7 +70,7 @@ static enum result read_key(const char *data_dir, EVP_PKEY **ret_key, struct err
         result =
             error_set(err, GW_DAMAGED,
                       "'%s/node.key' is not a valid private key; " KEYS_NEXT, data_dir);
-    key_buffer_wipe(&pem);
+    buffer_wipe(&pem);
     return result;
 }
 
@@ -98,7 +98,7 @@ static void finish_renewal(const char *data_dir)
                       LOG_STR("file", "node.key"),
                       LOG_MESSAGE("an interrupted certificate renewal was completed"));
     }
-    key_buffer_wipe(&pem);
+    buffer_wipe(&pem);
     key_free(key);
     certificate_free(certificate);
 }

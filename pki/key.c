@@ -102,9 +102,3 @@ void key_free(EVP_PKEY *key)
 {
     EVP_PKEY_free(key);
 }
-
-void key_buffer_wipe(struct buffer *buffer)
-{
-    random_wipe(buffer->data, buffer->capacity);
-    buffer_deinit(buffer);
-}

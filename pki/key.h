@@ -12,15 +12,13 @@
 enum result key_generate(EVP_PKEY **ret_key, struct error *err);
 /* Parses unencrypted PEM of any key type that OpenSSL reads; a listener's may be RSA. */
 enum result key_from_pem(struct slice pem, EVP_PKEY **ret_key, struct error *err);
-/* Appends PKCS #8 PEM. The text is a secret: key_buffer_wipe when done. */
+/* Appends PKCS #8 PEM. The text is a secret: buffer_wipe when done. */
 enum result key_to_pem(EVP_PKEY *key, struct buffer *out, struct error *err);
 /* GW_INVALID unless the key is EC P-256, which cluster certificates require. */
 enum result key_check_p256(EVP_PKEY *key, struct error *err);
 bool key_is_p256(EVP_PKEY *key);
 /* Accepts NULL. */
 void key_free(EVP_PKEY *key);
-/* Overwrites the bytes, then frees them as buffer_deinit does. */
-void key_buffer_wipe(struct buffer *buffer);
 
 /* Returns the last error in OpenSSL's queue as text, and clears the queue. Valid until the
  * thread's next call. */

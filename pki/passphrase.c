@@ -153,7 +153,7 @@ enum result passphrase_unwrap(struct slice text, struct slice passphrase,
         *ret_about = about;
     }
     seal_key_wipe(&stretched);
-    key_buffer_wipe(&plain);
+    buffer_wipe(&plain);
     buffer_deinit(&blob);
     return err->code;
 }

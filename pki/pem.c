@@ -59,7 +59,7 @@ enum result pem_append_normalized(struct buffer *out, struct slice text, struct 
         if (out->failed)
             result = error_set(err, GW_NO_MEMORY, "read PEM: out of memory");
     }
-    key_buffer_wipe(&normal);
+    buffer_wipe(&normal);
     return result;
 }
 
@@ -78,6 +78,6 @@ BIO *pem_open(struct slice text)
         BIO_free(bio);
         bio = NULL;
     }
-    key_buffer_wipe(&normal);
+    buffer_wipe(&normal);
     return bio;
 }

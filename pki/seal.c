@@ -112,7 +112,7 @@ enum result seal_key_read(const char *path, struct seal_key *ret_key, struct err
         else
             result = error_set(err, GW_DAMAGED, "read '%s': not a cluster key", path);
     }
-    key_buffer_wipe(&text);
+    buffer_wipe(&text);
     random_wipe(&key, sizeof key);
     return result;
 }

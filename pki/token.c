@@ -71,7 +71,7 @@ enum result token_format(const struct token *token, struct buffer *out, struct e
                 buffer_append(&binary, check, CHECK_SIZE) && !binary.failed &&
                 buffer_append_slice(out, PREFIX) &&
                 base64url_encode(out, buffer_slice(&binary));
-    key_buffer_wipe(&binary);
+    buffer_wipe(&binary);
     return fine ? GW_OK : error_set(err, GW_NO_MEMORY, "write a token");
 }
 
@@ -124,7 +124,7 @@ enum result token_parse(struct slice text, struct token *ret_token, struct error
                CRYPTO_memcmp(check, body.data + body.size, CHECK_SIZE) == 0 &&
                read_fields(body, &token);
     }
-    key_buffer_wipe(&binary);
+    buffer_wipe(&binary);
     if (!fine) {
         token_wipe(&token);
         return error_set(

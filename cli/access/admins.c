@@ -96,7 +96,7 @@ static int output_token(struct invocation *invocation, const char *name,
         !invocation->quiet && !credential_file_is_stdout(path))
         printf("context of %s written to %s; next: gwctl context import %s\n", name, path,
                path);
-    key_buffer_wipe(&text);
+    buffer_wipe(&text);
     arena_deinit(&arena);
     return err.code == GW_OK ? EXIT_OK : fail_error(&err, "gwctl admins rotate NAME");
 }

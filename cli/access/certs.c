@@ -75,7 +75,7 @@ static int run_seal(struct invocation *invocation)
         else
             printf("%.*s\n", SLICE_ARG(buffer_slice(&text)));
     }
-    key_buffer_wipe(&plain);
+    buffer_wipe(&plain);
     buffer_deinit(&text);
     return exit_code;
 }
@@ -408,7 +408,7 @@ static enum result read_pem(const char *path, struct buffer *out, struct error *
     enum result result = keyfile_read_text(path, FILE_MAX, &text, err);
     if (result == GW_OK)
         result = pem_append_normalized(out, buffer_slice(&text), err);
-    key_buffer_wipe(&text);
+    buffer_wipe(&text);
     return result;
 }
 
@@ -482,7 +482,7 @@ static int run_certificates_set(struct invocation *invocation)
             secret_give(target.key, buffer_slice(&key), &sealed, &err) == GW_OK
                 ? send_pair(invocation, name, buffer_slice(&chain), buffer_slice(&sealed))
                 : fail_error(&err, NULL);
-    key_buffer_wipe(&key);
+    buffer_wipe(&key);
     buffer_deinit(&chain);
     buffer_deinit(&sealed);
     return exit_code;

@@ -160,7 +160,7 @@ struct renewal {
 static void renewal_deinit(struct renewal *renewal)
 {
     key_free(renewal->key);
-    key_buffer_wipe(&renewal->key_pem);
+    buffer_wipe(&renewal->key_pem);
     buffer_deinit(&renewal->ca);
     buffer_deinit(&renewal->certificate);
     arena_deinit(&renewal->arena);

@@ -61,7 +61,7 @@ static int fetch(const struct invocation *invocation, struct seal_key *ret_key,
     seal_key_wipe(&once);
     buffer_deinit(&body);
     buffer_deinit(&blob);
-    key_buffer_wipe(&plain);
+    buffer_wipe(&plain);
     client_close(client);
     return exit_code;
 }
@@ -114,7 +114,7 @@ static int run_keys_export(struct invocation *invocation)
                 file, cluster_id, name);
     }
     seal_key_wipe(&key);
-    key_buffer_wipe(&passphrase);
+    buffer_wipe(&passphrase);
     buffer_deinit(&text);
     return exit_code;
 }

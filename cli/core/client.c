@@ -80,7 +80,7 @@ static enum result load_token(struct client *client, const struct context *conte
         (client->token.size == 0 || slice_find_byte(client->token, '\n') != SIZE_MAX))
         error_set(err, GW_MALFORMED,
                   "invalid GWCTL_TOKEN_FILE '%s': expected exactly one token", path);
-    key_buffer_wipe(&text);
+    buffer_wipe(&text);
     return err->code;
 }
 

@@ -240,7 +240,7 @@ enum result context_renew(const struct context *context, struct slice ca,
     buffer_init(&out, CONTEXT_FILE_MAX);
     if (with_endpoints(&fresh, fresh.endpoints, &out, err) == GW_OK)
         keyfile_write(path, buffer_slice(&out), 0600, err);
-    key_buffer_wipe(&out);
+    buffer_wipe(&out);
     return err->code;
 }
 
@@ -308,7 +308,7 @@ static enum occupant find_occupant(const char *name, const struct context *impor
     if (keyfile_read(path, CONTEXT_FILE_MAX, &text, &ignored) == GW_OK)
         context_parse(arena_copy(arena, buffer_slice(&text)), path, arena, &stored,
                       &ignored);
-    key_buffer_wipe(&text);
+    buffer_wipe(&text);
     const bool is_same_cluster = imported->cluster_id.size > 0
                                      ? slice_equal(stored.cluster_id, imported->cluster_id)
                                      : slice_equal(stored.ca, imported->ca);
@@ -401,8 +401,8 @@ static int run_context_import(struct invocation *invocation)
                 set_current(name, &err);
         }
     }
-    key_buffer_wipe(&text);
-    key_buffer_wipe(&other);
+    buffer_wipe(&text);
+    buffer_wipe(&other);
     arena_deinit(&arena);
     if (err.code != GW_OK)
         return fail_error(&err, "gwctl context import DATA_DIR/admin.yaml");

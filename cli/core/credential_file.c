@@ -72,7 +72,7 @@ static enum result read_contents(const char *path, struct arena *arena,
         ret_contents->is_key =
             ret_contents->context.key.size == 0 && is_key_file(text_trim(text));
     }
-    key_buffer_wipe(&file);
+    buffer_wipe(&file);
     return result;
 }
 

@@ -54,7 +54,7 @@ static int prompt_passphrase(bool twice, struct buffer *passphrase)
                   !slice_equal(buffer_slice(&again), buffer_slice(passphrase))))
         exit_code =
             fail(GW_INVALID, "run the command again", "the passphrases do not match");
-    key_buffer_wipe(&again);
+    buffer_wipe(&again);
     return exit_code;
 }
 
@@ -73,7 +73,7 @@ static void append_passphrase(struct buffer *passphrase, struct slice file)
     const bool is_text = text_append_normalized(&normal, file, &ignored) == GW_OK &&
                          slice_is_utf8(buffer_slice(&normal));
     append_first_line(passphrase, is_text ? buffer_slice(&normal) : file);
-    key_buffer_wipe(&normal);
+    buffer_wipe(&normal);
 }
 
 /* `verbatim` (may be NULL) receives the bytes of the file up to its first LF. */
@@ -93,13 +93,13 @@ static int read_passphrase(const struct invocation *invocation, bool twice,
         while ((size = fread(chunk, 1, sizeof chunk, stdin)) > 0)
             buffer_append(&text, chunk, size);
     } else if (keyfile_read(file, 64u << 10, &text, &err) != GW_OK) {
-        key_buffer_wipe(&text);
+        buffer_wipe(&text);
         return fail_error(&err, "write the passphrase into a file, mode 0600");
     }
     append_passphrase(passphrase, buffer_slice(&text));
     if (verbatim != NULL)
         append_first_line(verbatim, buffer_slice(&text));
-    key_buffer_wipe(&text);
+    buffer_wipe(&text);
     explicit_bzero(chunk, sizeof chunk);
     return EXIT_OK;
 }
@@ -171,8 +171,8 @@ int passphrase_open(const struct invocation *invocation, const char *file,
     } else if (exit_code == EXIT_OK && ret_about != NULL) {
         *ret_about = about;
     }
-    key_buffer_wipe(&passphrase);
-    key_buffer_wipe(&verbatim);
+    buffer_wipe(&passphrase);
+    buffer_wipe(&verbatim);
     buffer_deinit(&text);
     return exit_code;
 }

@@ -59,7 +59,7 @@ static enum result try_key(struct env *env, const char *data_dir,
                   "the key does not decrypt the data in '%s': it belongs to another "
                   "cluster, or was rotated",
                   data_dir);
-    key_buffer_wipe(&plain);
+    buffer_wipe(&plain);
     txn_abort(txn);
     return err->code;
 }

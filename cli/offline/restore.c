@@ -303,7 +303,7 @@ static void try_key(void *owner, enum env_table table, struct slice key, uint64_
     check->is_found = true;
     check->is_open =
         seal_open(check->key, SLICE("_ca/1"), ca.sealed_key, &plain, &ignored) == GW_OK;
-    key_buffer_wipe(&plain);
+    buffer_wipe(&plain);
 }
 
 /* Rejects a key that does not decrypt the snapshot's CA record. */

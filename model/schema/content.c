@@ -16,7 +16,7 @@ static struct slice finish(struct arena *arena, struct buffer *buffer)
 
     if (!buffer->failed)
         copy = buffer->size > 0 ? arena_copy(arena, buffer_slice(buffer)) : SLICE("");
-    key_buffer_wipe(buffer);
+    buffer_wipe(buffer);
     return copy;
 }
 
@@ -58,11 +58,11 @@ bool content_normalize_secret(struct buffer *secret)
 
     buffer_init(&normal, 0);
     if (convert_secret(&normal, buffer_slice(secret))) {
-        key_buffer_wipe(secret);
+        buffer_wipe(secret);
         buffer_append_slice(secret, buffer_slice(&normal));
     }
     const bool ok = !normal.failed && !secret->failed;
-    key_buffer_wipe(&normal);
+    buffer_wipe(&normal);
     return ok;
 }
 
@@ -83,7 +83,7 @@ enum result content_normalize(struct arena *arena, const struct field *field,
         is_changed = result == GW_OK && !differs_only_by_crlf(*text, buffer_slice(&normal));
     }
     if (!is_changed && !normal.failed) {
-        key_buffer_wipe(&normal);
+        buffer_wipe(&normal);
         return result;
     }
     const struct slice copy = finish(arena, &normal);

@@ -129,7 +129,7 @@ static enum result send_call(struct blocking *connection, const struct call *cal
     const enum result result =
         headers.failed ? error_set(err, GW_NO_MEMORY, "out of memory")
                        : exchange(connection, &request, by, call->idle_ms, answer, err);
-    key_buffer_wipe(&headers);
+    buffer_wipe(&headers);
     return result;
 }
 

@@ -17,7 +17,7 @@ void http_blocking_init(struct http_blocking *http, struct blocking *connection,
 void http_blocking_deinit(struct http_blocking *http)
 {
     http_response_deinit(&http->response);
-    key_buffer_wipe(&http->head);
+    buffer_wipe(&http->head);
 }
 
 enum result http_blocking_step(struct http_blocking *http, uint64_t deadline_ms,

@@ -136,7 +136,7 @@ static void on_transfer_closed(uv_handle_t *timer)
     struct http_transfer *transfer = timer->data;
 
     http_exchange_deinit(&transfer->exchange);
-    key_buffer_wipe(&transfer->copy);
+    buffer_wipe(&transfer->copy);
     buffer_deinit(&transfer->url_text);
     tls_context_unref(transfer->options.tls);
     free(transfer);

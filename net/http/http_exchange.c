@@ -240,7 +240,7 @@ void http_exchange_deinit(struct http_exchange *exchange)
         free(exchange->h2);
     }
     http_response_deinit(&exchange->response);
-    key_buffer_wipe(&exchange->output);
+    buffer_wipe(&exchange->output);
     memset(exchange, 0, sizeof *exchange);
 }
 
@@ -256,5 +256,5 @@ void http_exchange_flush(struct http_exchange *exchange, struct stream *stream)
 {
     if (exchange->output.size > 0)
         stream_write(stream, buffer_slice(&exchange->output));
-    key_buffer_wipe(&exchange->output);
+    buffer_wipe(&exchange->output);
 }

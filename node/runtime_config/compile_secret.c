@@ -46,7 +46,7 @@ static bool open_secret(struct compile *compile, const struct resource *resource
         *ret_value = literal_of(&compile->runtime->arena, value);
     else
         report(compile, resource, path, SECRET_HEADER_EXPECTED);
-    key_buffer_wipe(&text);
+    buffer_wipe(&text);
     return !is_valid || *ret_value != NULL;
 }
 

@@ -178,7 +178,7 @@ enum result directory_write_key(const struct offline_options *options, const cha
     buffer_init(&pem, 0);
     if (key_to_pem(key, &pem, err) == GW_OK)
         directory_write(options, name, buffer_slice(&pem), 0600, err);
-    key_buffer_wipe(&pem);
+    buffer_wipe(&pem);
     return err->code;
 }
 

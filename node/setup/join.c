@@ -369,8 +369,8 @@ enum result offline_join(const struct offline_options *given, struct offline_mad
     key_free(key);
     token_wipe(&token);
     buffer_deinit(&csr);
-    key_buffer_wipe(&request);
-    key_buffer_wipe(&reply);
+    buffer_wipe(&request);
+    buffer_wipe(&reply);
     remove_token_advice(err);
     if (err->code != GW_OK)
         add_clock_advice(err);

@@ -24,7 +24,7 @@ static bool load(const char *path, struct slice heading, EVP_PKEY **ret_key,
         if (is_loaded)
             buffer_append_slice(csr, slice_from(pem, at));
     }
-    key_buffer_wipe(&text);
+    buffer_wipe(&text);
     return is_loaded;
 }
 
@@ -47,7 +47,7 @@ enum result join_request_prepare(const struct offline_options *options, EVP_PKEY
         else
             error_set(err, GW_NO_MEMORY, "save the join request");
     }
-    key_buffer_wipe(&text);
+    buffer_wipe(&text);
     return err->code;
 }
 

@@ -55,7 +55,7 @@ static enum result load_ca(struct new_cluster *new_cluster, struct error *err)
         key_from_pem(buffer_slice(&key), &new_cluster->ca_key, err) == GW_OK)
         certificate_check_ca(new_cluster->ca, new_cluster->ca_key, err);
     buffer_deinit(&certificate);
-    key_buffer_wipe(&key);
+    buffer_wipe(&key);
     return err->code == GW_OK ? GW_OK : error_wrap(err, "--ca-cert, --ca-key");
 }
 
@@ -82,7 +82,7 @@ static enum result make_authority(struct new_cluster *new_cluster, struct error 
         key_to_pem(new_cluster->ca_key, &key_pem, err) == GW_OK)
         seal_bytes(&new_cluster->key, SLICE("_ca/1"), buffer_slice(&key_pem),
                    &new_cluster->sealed_key, err);
-    key_buffer_wipe(&key_pem);
+    buffer_wipe(&key_pem);
     return err->code;
 }
 
@@ -196,8 +196,8 @@ static enum result write_admin(struct new_cluster *new_cluster, struct error *er
         append_block(&out, "key", buffer_slice(&key));
         directory_write(new_cluster->options, "admin.yaml", buffer_slice(&out), 0600, err);
     }
-    key_buffer_wipe(&key);
-    key_buffer_wipe(&out);
+    buffer_wipe(&key);
+    buffer_wipe(&out);
     return err->code;
 }
 
@@ -228,7 +228,7 @@ static enum result write_token(struct new_cluster *new_cluster, struct error *er
         buffer_append_byte(&text, '\n');
         keyfile_write(new_cluster->options->token_out, buffer_slice(&text), 0600, err);
     }
-    key_buffer_wipe(&text);
+    buffer_wipe(&text);
     return err->code;
 }
 

@@ -52,7 +52,7 @@ bool outgoing_headers(const struct control *control, const struct resource *reso
             buffer_printf(out, "%.*s: %.*s\r\n", SLICE_ARG(pairs[i].name),
                           SLICE_ARG(value));
     }
-    key_buffer_wipe(&plain);
-    key_buffer_wipe(&text);
+    buffer_wipe(&plain);
+    buffer_wipe(&text);
     return ok;
 }

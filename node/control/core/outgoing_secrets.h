@@ -10,7 +10,7 @@ struct control;
 
 /* Reads the secret at `path`, such as "spec.secret", into `plain`. Strips the trailing
  * newline that editors add to files. Returns false with `err` set on failure. The
- * caller wipes `plain` with key_buffer_wipe(). */
+ * caller wipes `plain` with buffer_wipe(). */
 bool outgoing_secret(const struct control *control, const struct resource *resource,
                      const char *path, const struct blob *blob, struct buffer *plain,
                      struct error *err);

@@ -102,7 +102,7 @@ static bool write_secret_headers(const struct control *control,
     buffer_append_slice(out, SLICE("gw-signature: "));
     webhook_sign(buffer_slice(&secret), time_wall_ms() / 1000, body, out);
     buffer_append_slice(out, SLICE("\r\n"));
-    key_buffer_wipe(&secret);
+    buffer_wipe(&secret);
     return ok;
 }
 
@@ -219,7 +219,7 @@ static void send_event(struct hook *hook, const struct resource *resource,
             hook->transfer =
                 http_client_start(&hook->webhooks->client, &request, &options, &err);
     }
-    key_buffer_wipe(&secret_headers);
+    buffer_wipe(&secret_headers);
     buffer_deinit(&body);
     if (hook->transfer == NULL)
         on_outcome(hook, &(struct http_outcome){.error = err.text});

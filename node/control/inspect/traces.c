@@ -321,7 +321,7 @@ static void send_next(struct traces *traces)
             traces->transfer = http_client_start(&traces->client, &request, &options, &err);
     }
     buffer_deinit(&url);
-    key_buffer_wipe(&headers);
+    buffer_wipe(&headers);
     buffer_deinit(&body);
     if (traces->transfer == NULL)
         settle(traces, &(struct http_outcome){.error = err.text});

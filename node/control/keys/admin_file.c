@@ -99,7 +99,7 @@ static enum result update_file(const struct control *control, const char *path,
     key_free(ca_key);
     buffer_deinit(&certificate_pem);
     buffer_deinit(&ca_pem);
-    key_buffer_wipe(&out);
+    buffer_wipe(&out);
     return err->code;
 }
 
@@ -115,7 +115,7 @@ void admin_file_follow(const struct control *control, struct slice authorities_p
     snprintf(path, sizeof path, "%.4000s/admin.yaml", control->options.data_dir);
     buffer_init(&text, FILE_MAX);
     if (keyfile_read(path, FILE_MAX, &text, &err) != GW_OK) {
-        key_buffer_wipe(&text);
+        buffer_wipe(&text);
         return;
     }
     arena_init(&arena, 0, 0);
@@ -134,6 +134,6 @@ void admin_file_follow(const struct control *control, struct slice authorities_p
                   LOG_STR("file", path),
                   LOG_STR("next", "gwctl context import it where its old one is in use"),
                   LOG_MESSAGE("updated admin.yaml for the current cluster CA"));
-    key_buffer_wipe(&text);
+    buffer_wipe(&text);
     arena_deinit(&arena);
 }

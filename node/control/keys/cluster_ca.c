@@ -30,7 +30,7 @@ enum result cluster_ca_read(const struct control *control, struct slice record_k
              key_from_pem(buffer_slice(&key_pem), ret_key, err) == GW_OK)
         buffer_append_slice(ca_pem, ca.certificate);
     txn_abort(txn);
-    key_buffer_wipe(&key_pem);
+    buffer_wipe(&key_pem);
     return err->code;
 }
 
@@ -57,7 +57,7 @@ enum result cluster_ca_check_key(const struct control *control, struct error *er
                       "a backup, or copy it from another node of the cluster",
                       control->options.data_dir);
     txn_abort(txn);
-    key_buffer_wipe(&key_pem);
+    buffer_wipe(&key_pem);
     return result;
 }
 
@@ -208,7 +208,7 @@ enum result cluster_ca_make(const struct control *control, struct buffer *record
                    &sealed, err) == GW_OK)
         ca_record_pack(record, &(struct ca_record){.certificate = buffer_slice(ca_pem),
                                                    .sealed_key = buffer_slice(&sealed)});
-    key_buffer_wipe(&key_pem);
+    buffer_wipe(&key_pem);
     buffer_deinit(&sealed);
     certificate_free(ca);
     if (err->code == GW_OK)

@@ -72,7 +72,7 @@ static void credential_set_deinit(struct credential_set *credential_set)
     certificate_free(credential_set->certificate);
     key_free(credential_set->key);
     certificate_bundle_deinit(&credential_set->authorities);
-    key_buffer_wipe(&credential_set->key_pem);
+    buffer_wipe(&credential_set->key_pem);
     buffer_deinit(&credential_set->certificate_pem);
     buffer_deinit(&credential_set->authorities_pem);
     credential_set->certificate = NULL;

@@ -147,7 +147,7 @@ static void send_credentials(struct joining *joining, uint64_t id)
         control_answer(control, joining->forwarded, buffer_slice(&out));
         free(joining);
     }
-    key_buffer_wipe(&out);
+    buffer_wipe(&out);
     buffer_deinit(&certificate);
     buffer_deinit(&ca);
 }

@@ -31,7 +31,7 @@ static bool reseal_record(const struct seal_key *from, const struct seal_key *to
             ca_record_pack(out, &(struct ca_record){.certificate = ca.certificate,
                                                     .sealed_key = buffer_slice(&sealed)});
     }
-    key_buffer_wipe(&plain);
+    buffer_wipe(&plain);
     buffer_deinit(&sealed);
     return is_open && !out->failed;
 }

@@ -26,7 +26,7 @@ static void page_deinit(struct page *page)
 {
     free(page->path);
     buffer_deinit(&page->marks);
-    key_buffer_wipe(&page->content);
+    buffer_wipe(&page->content);
 }
 
 static enum node_file_use use_of(const struct page *page)
@@ -58,14 +58,14 @@ static void read_page(struct page *page)
                            page->is_sent ? FILE_CACHE_FILE_MAX : FILE_CACHE_LIST_MAX,
                            &fresh, &page->err) == GW_OK &&
         (page->is_sent || text_normalize(&fresh, &page->err) == GW_OK)) {
-        key_buffer_wipe(&page->content);
+        buffer_wipe(&page->content);
         page->content = fresh;
         page->has_content = true;
         return;
     }
-    key_buffer_wipe(&fresh);
+    buffer_wipe(&fresh);
     if (page->err.code == GW_FORBIDDEN) {
-        key_buffer_wipe(&page->content);
+        buffer_wipe(&page->content);
         page->has_content = false;
     }
     if (page->has_content)
@@ -152,7 +152,7 @@ static enum result open_content(void *owner, const struct resource *resource,
         *ret_content = buffer_slice(&page->content);
         return GW_OK;
     }
-    key_buffer_wipe(&pages->unsealed);
+    buffer_wipe(&pages->unsealed);
     buffer_init(&pages->unsealed, SECRET_MAX);
     if (secrets_read(&pages->keys, resource, path, blob, NULL, &pages->unsealed, err) !=
         GW_OK)
@@ -174,14 +174,14 @@ void file_cache_deinit(struct file_cache *pages)
     free(pages->items);
     pages->items = NULL;
     pages->count = pages->capacity = 0;
-    key_buffer_wipe(&pages->unsealed);
+    buffer_wipe(&pages->unsealed);
     secret_keys_wipe(&pages->keys);
 }
 
 void file_cache_begin(struct file_cache *pages, const struct secret_keys *keys)
 {
     pages->keys = *keys;
-    key_buffer_wipe(&pages->unsealed);
+    buffer_wipe(&pages->unsealed);
     for (size_t i = 0; i < pages->count;) {
         if (pages->items[i].round == pages->round) {
             i++;

@@ -282,7 +282,7 @@ static enum result load_stored(struct context_build *context_build, struct slice
         load_ocsp(context_build, resource, loaded);
     if (err->code == GW_OK)
         warn_validity(context_build, resource, loaded->chain.items[0]);
-    key_buffer_wipe(&key);
+    buffer_wipe(&key);
     buffer_deinit(&chain);
     *ret = resource;
     return err->code;

@@ -83,7 +83,7 @@ enum result internal_ca_provide(struct change *change, const struct catalog *bef
     enum result result = make_root(now_ms, &chain_pem, &key_pem, err);
     if (result == GW_OK)
         result = put_root(change, buffer_slice(&chain_pem), buffer_slice(&key_pem), err);
-    key_buffer_wipe(&key_pem);
+    buffer_wipe(&key_pem);
     buffer_deinit(&chain_pem);
     return result == GW_OK ? GW_OK : error_wrap(err, "create the internal CA");
 }

@@ -214,7 +214,7 @@ static void keep_same(const struct settling *settling, const char *path,
         if (*ret_is_kept)
             *blob = (struct blob){.form = BLOB_SEALED, .value = copy};
     }
-    key_buffer_wipe(&before);
+    buffer_wipe(&before);
 }
 
 static void store(const struct settling *settling, const char *path,
@@ -291,7 +291,7 @@ static bool is_header_value(struct slice plain)
 
     buffer_init(&text, 0);
     const bool is_valid = secret_header_value(plain, &text, &value);
-    key_buffer_wipe(&text);
+    buffer_wipe(&text);
     return is_valid;
 }
 
@@ -357,7 +357,7 @@ static void settle(void *context, const char *path, const struct field *field,
         secret_origin(blob->value, given.origin);
         seal(settling, path, field, &given, blob);
     }
-    key_buffer_wipe(&plain);
+    buffer_wipe(&plain);
 }
 
 void secrets_settle(const struct secret_keys *keys, struct change *change,
@@ -402,7 +402,7 @@ static void look(void *context, const char *path, const struct field *field,
     if (secret_open(looking->keys, secret_place(looking->resource, path, place),
                     blob->value, &plain, &is_old, &err) == GW_OK)
         looking->is_old |= is_old;
-    key_buffer_wipe(&plain);
+    buffer_wipe(&plain);
 }
 
 bool secrets_of_are_old(const struct secret_keys *keys, const struct resource *resource)

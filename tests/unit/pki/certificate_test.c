@@ -208,7 +208,7 @@ static void keys_and_certificates_come_back_from_pem(void **state)
     assert_true(certificate_key_matches(ca, key));
     assert_true(key_is_p256(key));
     key_free(key);
-    key_buffer_wipe(&pem);
+    buffer_wipe(&pem);
 
     buffer_init(&pem, 0);
     assert_int_equal(certificate_to_pem(ca, &pem, &err), GW_OK);
