@@ -4,7 +4,7 @@
 #include "base/time.h"
 #include "model/source/source_files.h"
 #include "model/source/source_walk.h"
-#include "net/http/admin_call.h"
+#include "net/http/admin_request.h"
 #include "pki/base64.h"
 #include "pki/key.h"
 #include "pki/random.h"

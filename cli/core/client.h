@@ -11,7 +11,7 @@
 #include "cli/core/command.h"
 #include "model/schema/kind.h"
 #include "model/value/value.h"
-#include "net/http/admin_call.h"
+#include "net/http/admin_request.h"
 
 #include <stdio.h>
 

@@ -6,7 +6,7 @@
 #include "cli/core/progress.h"
 #include "model/value/diagnostics.h"
 #include "model/value/value.h"
-#include "net/http/admin_call.h"
+#include "net/http/admin_request.h"
 #include "net/socket/listener.h"
 #include "pki/keyfile.h"
 

@@ -5,7 +5,7 @@
 
 #include "cli/core/command.h"
 #include "model/value/value.h"
-#include "net/http/admin_call.h"
+#include "net/http/admin_request.h"
 
 /* Adds "sent": {"status", "reason", "requestId", "durationMs"} to the tree of
  * `explained`. */

@@ -5,7 +5,7 @@
 #   walk.sh BUILD --self-test               verify that each kind of missing coverage is detected
 #
 # shown/KIND.txt has a line "FIELD[=VALUE] FILE NAME" for each field, naming a unit test case or an
-# end-to-end check. The test runs with the product ignoring that field (deaf.c), or using VALUE for
+# end-to-end check. The test runs with the product ignoring that field (ignored_field.c), or using VALUE for
 # it. A unit case must then fail an assertion, and must pass otherwise. In an end-to-end test, the
 # named check must be the first to fail. End-to-end tests run only with --stories; without it their
 # fields are reported as skipped. The output of each run is in BUILD/fields/FIELD.log.
@@ -15,7 +15,7 @@ ulimit -c 0
 build=$(realpath "$1")
 shift
 cd "$(dirname "$0")/../.." || exit 2
-export GW_ROOT=$PWD GW_BIN=$build/deaf
+export GW_ROOT=$PWD GW_BIN=$build/ignored_field
 logs=$build/fields
 shown=tests/fields/shown
 stories=
@@ -31,7 +31,7 @@ try_case() { # FIELD FILE CASE
     local log=$logs/${1%%=*}.log
     if ! passes "$2" "$3" "$log"; then
         echo "$2 has no test '$3' that passes"
-    elif GW_DEAF=$1 passes "$2" "$3" "$log"; then
+    elif GW_IGNORED_FIELD=$1 passes "$2" "$3" "$log"; then
         echo "'$3' passes without it"
     elif grep -qa 'the configuration is refused' "$log" || ! grep -qa 'error: Failure!' "$log"; then
         echo "without it '$3' has no configuration, crashes or hangs; name another value, ${1%%=*}=VALUE"
@@ -43,7 +43,7 @@ try_story() { # FIELD FILE CHECK
     grep -qsF "\"$3\"" "tests/$2" || { echo "$2 has no check '$3'"; return; }
     [ -n "$stories" ] || return
     : >"$log"
-    GW_DEAF=$1 timeout -k 30 300 "tests/$2" >"$log" 2>&1 </dev/null &
+    GW_IGNORED_FIELD=$1 timeout -k 30 300 "tests/$2" >"$log" 2>&1 </dev/null &
     story=$!
     while kill -0 "$story" 2>/dev/null && ! grep -qa '^not ok ' "$log" && ! grep -qaxF "ok $3" "$log"; do sleep 0.1; done
     first=$(grep -am 1 '^not ok ' "$log")
@@ -57,12 +57,12 @@ try_story() { # FIELD FILE CHECK
 }
 
 try() { # FIELD
-    local deaf file name why
-    read -r deaf file name < <(awk -F '[ =]' -v field="$1" '$1 == field' "$shown"/*.txt)
+    local ignored file name why
+    read -r ignored file name < <(awk -F '[ =]' -v field="$1" '$1 == field' "$shown"/*.txt)
     case ${file:-} in
     '') why="no test is named in $shown/${1%%.*}.txt" ;;
-    unit/resilience/*_test.c | unit/raft/*_test.c | unit/node/*_test.c) why=$(try_case "$deaf" "$file" "$name") ;;
-    e2e/*_test.sh | lab/*_test.sh) why=$(try_story "$deaf" "$file" "$name") ;;
+    unit/resilience/*_test.c | unit/raft/*_test.c | unit/node/*_test.c) why=$(try_case "$ignored" "$file" "$name") ;;
+    e2e/*_test.sh | lab/*_test.sh) why=$(try_story "$ignored" "$file" "$name") ;;
     *) why="$file is no test of what acts on a field" ;;
     esac
     if [ -n "$why" ]; then

@@ -130,7 +130,7 @@ walk_fields() { # NAME [OPTION]
 # The linker accepts two functions of the same name in two libraries, and uses the first.
 one_name_each() { # PRESET
     # shellcheck disable=SC2046 # names without spaces
-    twice=$(nm -A --defined-only $(find "build/$1" -name 'libgw_*.a' ! -name '*_planted.a') 2>/dev/null |
+    twice=$(nm -A --defined-only $(find "build/$1" -name 'libgw_*.a' ! -name '*_injected_bugs.a') 2>/dev/null |
         awk 'NF > 2 && $(NF - 1) ~ /^[TDBR]$/ { print $NF }' | sort | uniq -d)
     if [ -z "$twice" ]; then result "ok names: each stands for one thing"; return; fi
     for each in $twice; do result "not ok names: '$each' stands for two things"; done

@@ -5,7 +5,7 @@
 #define GW_NODE_PROXY_CLIENT_INFO_PROXY_PROTOCOL_H
 
 #include "http/proxy_header.h"
-#include "node/proxy/client_info/peer.h"
+#include "node/proxy/client_info/client_info.h"
 
 enum proxy_protocol_result { PROXY_PROTOCOL_MORE, PROXY_PROTOCOL_DONE, PROXY_PROTOCOL_BAD };
 

@@ -8,7 +8,7 @@
 #define GW_NODE_PROXY_DOWNSTREAM_ACCEPTOR_H
 
 #include "net/socket/listener.h"
-#include "node/proxy/client_info/peer.h"
+#include "node/proxy/client_info/client_info.h"
 #include "node/proxy/downstream/conn_limit.h"
 #include "node/proxy/io/deadline.h"
 #include "node/proxy/upstream/worker_config.h"

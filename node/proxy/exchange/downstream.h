@@ -6,7 +6,7 @@
 #ifndef GW_NODE_PROXY_EXCHANGE_DOWNSTREAM_H
 #define GW_NODE_PROXY_EXCHANGE_DOWNSTREAM_H
 
-#include "node/proxy/client_info/peer.h"
+#include "node/proxy/client_info/client_info.h"
 #include "node/proxy/io/send_vec.h"
 
 struct downstream;

@@ -3,7 +3,7 @@
  * overlap: queueing them on one connection would let a slow response block the others. */
 #include "node/proxy/upstream/pin.h"
 
-#include "node/proxy/client_info/peer.h"
+#include "node/proxy/client_info/client_info.h"
 #include "node/proxy/upstream/connection_pool.h"
 #include "node/proxy/upstream/upstream_h2.h"
 #include "node/proxy/upstream/worker_config.h"

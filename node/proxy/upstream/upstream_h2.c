@@ -3,7 +3,7 @@
  * nghttp2. */
 #include "node/proxy/upstream/upstream_h2.h"
 
-#include "node/proxy/client_info/peer.h"
+#include "node/proxy/client_info/client_info.h"
 #include "node/proxy/io/h2_options.h"
 #include "node/proxy/upstream/connection_pool.h"
 #include "node/proxy/upstream/upstream_h2_stream.h"

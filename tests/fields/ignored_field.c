@@ -1,9 +1,9 @@
 /* Makes a program ignore one field: it uses the default, whatever value is configured. A
  * test that still passes does not cover the field.
  *
- *   GW_DEAF=Service.breaker.window    ignore that field (named as in paths.h)
- *   GW_DEAF=Route.service=other       use that value, for a field without a default
- *   GW_HEARD=FILE                     list every field that is set, as "heard NAME"
+ *   GW_IGNORED_FIELD=Service.breaker.window    ignore that field (named as in paths.h)
+ *   GW_IGNORED_FIELD=Route.service=other       use that value, for a field without a
+ * default GW_HEARD=FILE                     list every field that is set, as "heard NAME"
  *
  * The linker wraps the two functions that decode a spec (--wrap), so the product has no
  * code for this. A node ignores the field only when it reads its store or gwd.yaml: what
@@ -112,7 +112,7 @@ static void walk(const struct ear *ear, const struct schema *schema, char *objec
 static void hear(struct arena *arena, const struct schema *schema, void *object,
                  const char *name)
 {
-    const char *heard = getenv("GW_HEARD"), *deaf = getenv("GW_DEAF");
+    const char *heard = getenv("GW_HEARD"), *deaf = getenv("GW_IGNORED_FIELD");
     struct ear ear = {.instead = slice_from_string(deaf),
                       .heard = heard == NULL ? NULL : fopen(heard, "ae"),
                       .arena = arena};
@@ -157,7 +157,7 @@ bool __wrap_catalog_check(const struct catalog *after, const struct change *chan
     const bool is_sound =
         __real_catalog_check(after, change, members, member_count, diagnostics);
 
-    if (!is_sound && getenv("GW_DEAF") != NULL)
+    if (!is_sound && getenv("GW_IGNORED_FIELD") != NULL)
         fputs("the configuration is refused\n", stderr);
     return is_sound;
 }

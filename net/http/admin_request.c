@@ -1,6 +1,6 @@
 /* Each request uses a new connection: a command sends only one or two, and a new connection
  * has no stale state. This costs a TLS handshake each, about a millisecond. */
-#include "net/http/admin_call.h"
+#include "net/http/admin_request.h"
 
 #include "base/time.h"
 #include "net/http/http_blocking.h"

@@ -1,7 +1,7 @@
 /* One request to the admin API and its response, on a new blocking connection. One
  * thread. */
-#ifndef GW_NET_HTTP_ADMIN_CALL_H
-#define GW_NET_HTTP_ADMIN_CALL_H
+#ifndef GW_NET_HTTP_ADMIN_REQUEST_H
+#define GW_NET_HTTP_ADMIN_REQUEST_H
 
 #include "base/arena.h"
 #include "base/buffer.h"

@@ -1,7 +1,7 @@
 /* What is known of a client's connection: its Listener, addresses and certificate. All
  * HTTP/2 streams of the connection share it. The worker's thread only. */
-#ifndef GW_NODE_PROXY_CLIENT_INFO_PEER_H
-#define GW_NODE_PROXY_CLIENT_INFO_PEER_H
+#ifndef GW_NODE_PROXY_CLIENT_INFO_CLIENT_INFO_H
+#define GW_NODE_PROXY_CLIENT_INFO_CLIENT_INFO_H
 
 #include "base/list.h"
 #include "node/proxy/client_info/client_cert.h"
