@@ -30,7 +30,7 @@ int result_exit_code(enum result result)
     return results[known(result)].exit_code;
 }
 
-const char *result_word(enum result result)
+const char *result_name(enum result result)
 {
     return results[known(result)].word;
 }
@@ -40,7 +40,7 @@ const char *result_text(enum result result)
     return results[known(result)].text;
 }
 
-enum result result_from_word(struct slice word)
+enum result result_from_name(struct slice word)
 {
     for (unsigned i = 0; i < GW_RESULT_COUNT; i++)
         if (slice_equal(word, slice_from_string(results[i].word)))

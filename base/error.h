@@ -59,10 +59,10 @@ struct error {
 
 int result_http_status(enum result result);
 int result_exit_code(enum result result);
-const char *result_word(enum result result); /* "no_quorum" */
+const char *result_name(enum result result); /* "no_quorum" */
 const char *result_text(enum result result);
-/* The inverse of result_word(). Returns GW_FAILED for an unknown word. */
-enum result result_from_word(struct slice word);
+/* The inverse of result_name(). Returns GW_FAILED for an unknown word. */
+enum result result_from_name(struct slice word);
 
 /* Sets the code and the message. Returns the code, so that callers can return it. */
 enum result error_set(struct error *err, enum result code, const char *format, ...)

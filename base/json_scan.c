@@ -1,6 +1,6 @@
-/* scan_text() validates everything once. The iterators rely on that, but still never read
- * beyond their slice. An escaped NUL is rejected: no valid name or value has one, and later
- * code could take it for the end of the string. */
+/* json_scan_text() validates everything once. The iterators rely on that, but still never
+ * read beyond their slice. An escaped NUL is rejected: no valid name or value has one, and
+ * later code could take it for the end of the string. */
 #include "base/json_scan.h"
 
 #define DEPTH_MAX 16u
@@ -65,7 +65,7 @@ static size_t escape_at(struct slice text, size_t at, uint32_t *ret_code)
     return low >= 0xdc00 && low < 0xe000 ? 12 : 0;
 }
 
-static bool take_string(struct slice *rest, struct scan_value *ret_value)
+static bool take_string(struct slice *rest, struct json_scan_value *ret_value)
 {
     struct slice text = behind(*rest, 1);
     bool has_escapes = false;
@@ -74,8 +74,8 @@ static bool take_string(struct slice *rest, struct scan_value *ret_value)
     for (size_t at = 0; at < text.size; at++) {
         unsigned char c = (unsigned char)text.data[at];
         if (c == '"') {
-            *ret_value =
-                (struct scan_value){SCAN_STRING, has_escapes, slice_sub(text, 0, at)};
+            *ret_value = (struct json_scan_value){JSON_SCAN_STRING, has_escapes,
+                                                  slice_sub(text, 0, at)};
             *rest = behind(text, at + 1);
             return true;
         }
@@ -102,7 +102,7 @@ static size_t digits_at(struct slice text, size_t at)
     return count;
 }
 
-static bool take_number(struct slice *rest, struct scan_value *ret_value)
+static bool take_number(struct slice *rest, struct json_scan_value *ret_value)
 {
     size_t at = rest->data[0] == '-', count = digits_at(*rest, at);
 
@@ -123,29 +123,31 @@ static bool take_number(struct slice *rest, struct scan_value *ret_value)
             return false;
         at += count;
     }
-    *ret_value = (struct scan_value){SCAN_NUMBER, false, slice_sub(*rest, 0, at)};
+    *ret_value = (struct json_scan_value){JSON_SCAN_NUMBER, false, slice_sub(*rest, 0, at)};
     *rest = behind(*rest, at);
     return true;
 }
 
-static bool take_word(struct slice *rest, struct slice word, enum scan_type type,
-                      struct scan_value *ret_value)
+static bool take_word(struct slice *rest, struct slice word, enum json_scan_type type,
+                      struct json_scan_value *ret_value)
 {
     if (!slice_starts_with(*rest, word))
         return false;
-    *ret_value = (struct scan_value){(uint8_t)type, false, slice_sub(*rest, 0, word.size)};
+    *ret_value =
+        (struct json_scan_value){(uint8_t)type, false, slice_sub(*rest, 0, word.size)};
     *rest = behind(*rest, word.size);
     return true;
 }
 
-static bool take_value(struct slice *rest, unsigned depth, struct scan_value *ret_value);
+static bool take_value(struct slice *rest, unsigned depth,
+                       struct json_scan_value *ret_value);
 
 /* Scans an object or an array. The result is the text between the brackets. */
 static bool take_many(struct slice *rest, unsigned depth, bool is_object,
-                      struct scan_value *ret_value)
+                      struct json_scan_value *ret_value)
 {
     const char end = is_object ? '}' : ']';
-    struct scan_value part;
+    struct json_scan_value part;
     struct slice inner = behind(*rest, 1);
 
     if (depth == DEPTH_MAX)
@@ -167,13 +169,14 @@ static bool take_many(struct slice *rest, unsigned depth, bool is_object,
             return false;
         skip_space(rest);
     }
-    *ret_value =
-        (struct scan_value){is_object ? SCAN_OBJECT : SCAN_ARRAY, false,
-                            slice_of(inner.data, (size_t)(rest->data - inner.data) - 1)};
+    *ret_value = (struct json_scan_value){
+        is_object ? JSON_SCAN_OBJECT : JSON_SCAN_ARRAY, false,
+        slice_of(inner.data, (size_t)(rest->data - inner.data) - 1)};
     return true;
 }
 
-static bool take_value(struct slice *rest, unsigned depth, struct scan_value *ret_value)
+static bool take_value(struct slice *rest, unsigned depth,
+                       struct json_scan_value *ret_value)
 {
     skip_space(rest);
     switch (rest->size == 0 ? '\0' : rest->data[0]) {
@@ -184,11 +187,11 @@ static bool take_value(struct slice *rest, unsigned depth, struct scan_value *re
     case '[':
         return take_many(rest, depth, false, ret_value);
     case 't':
-        return take_word(rest, SLICE("true"), SCAN_TRUE, ret_value);
+        return take_word(rest, SLICE("true"), JSON_SCAN_TRUE, ret_value);
     case 'f':
-        return take_word(rest, SLICE("false"), SCAN_FALSE, ret_value);
+        return take_word(rest, SLICE("false"), JSON_SCAN_FALSE, ret_value);
     case 'n':
-        return take_word(rest, SLICE("null"), SCAN_NULL, ret_value);
+        return take_word(rest, SLICE("null"), JSON_SCAN_NULL, ret_value);
     case '\0':
         return false;
     default:
@@ -196,7 +199,7 @@ static bool take_value(struct slice *rest, unsigned depth, struct scan_value *re
     }
 }
 
-bool scan_text(struct slice text, struct scan_value *ret_value)
+bool json_scan_text(struct slice text, struct json_scan_value *ret_value)
 {
     if (!slice_is_utf8(text) || !take_value(&text, 0, ret_value))
         return false;
@@ -204,15 +207,15 @@ bool scan_text(struct slice text, struct scan_value *ret_value)
     return text.size == 0;
 }
 
-bool scan_item(struct slice *rest, struct scan_value *ret_value)
+bool json_scan_item(struct slice *rest, struct json_scan_value *ret_value)
 {
     skip_space(rest);
     take(rest, ',');
     return take_value(rest, 0, ret_value);
 }
 
-bool scan_member(struct slice *rest, struct scan_value *ret_name,
-                 struct scan_value *ret_value)
+bool json_scan_member(struct slice *rest, struct json_scan_value *ret_name,
+                      struct json_scan_value *ret_value)
 {
     skip_space(rest);
     take(rest, ',');
@@ -223,7 +226,7 @@ bool scan_member(struct slice *rest, struct scan_value *ret_name,
     return take(rest, ':') && take_value(rest, 0, ret_value);
 }
 
-struct slice scan_string(const struct scan_value *value, struct arena *arena)
+struct slice json_scan_string(const struct json_scan_value *value, struct arena *arena)
 {
     struct slice text = value->text;
     size_t size = 0;

@@ -2,54 +2,54 @@
  * copied in one go. */
 #include "base/json_write.h"
 
-static void line_break(struct emit *emit)
+static void line_break(struct json_writer *writer)
 {
-    if (!emit->pretty)
+    if (!writer->pretty)
         return;
-    buffer_append_byte(emit->buffer, '\n');
-    for (unsigned i = 0; i < emit->depth; i++)
-        buffer_append(emit->buffer, "  ", 2);
+    buffer_append_byte(writer->buffer, '\n');
+    for (unsigned i = 0; i < writer->depth; i++)
+        buffer_append(writer->buffer, "  ", 2);
 }
 
-static void before_item(struct emit *emit)
+static void before_item(struct json_writer *writer)
 {
-    if (emit->depth == 0)
+    if (writer->depth == 0)
         return;
-    if (emit->has_items[emit->depth - 1])
-        buffer_append_byte(emit->buffer, ',');
-    emit->has_items[emit->depth - 1] = true;
-    line_break(emit);
+    if (writer->has_items[writer->depth - 1])
+        buffer_append_byte(writer->buffer, ',');
+    writer->has_items[writer->depth - 1] = true;
+    line_break(writer);
 }
 
-static void before_value(struct emit *emit)
+static void before_value(struct json_writer *writer)
 {
-    if (emit->after_key)
-        emit->after_key = false;
+    if (writer->after_key)
+        writer->after_key = false;
     else
-        before_item(emit);
+        before_item(writer);
 }
 
-static void begin(struct emit *emit, char bracket)
+static void begin(struct json_writer *writer, char bracket)
 {
-    before_value(emit);
-    buffer_append_byte(emit->buffer, bracket);
-    if (emit->depth == EMIT_DEPTH) {
-        emit->buffer->failed = true;
+    before_value(writer);
+    buffer_append_byte(writer->buffer, bracket);
+    if (writer->depth == JSON_WRITER_DEPTH) {
+        writer->buffer->failed = true;
         return;
     }
-    emit->has_items[emit->depth++] = false;
+    writer->has_items[writer->depth++] = false;
 }
 
-static void end(struct emit *emit, char bracket)
+static void end(struct json_writer *writer, char bracket)
 {
-    if (emit->depth == 0) {
-        emit->buffer->failed = true;
+    if (writer->depth == 0) {
+        writer->buffer->failed = true;
         return;
     }
-    emit->depth--;
-    if (emit->has_items[emit->depth])
-        line_break(emit);
-    buffer_append_byte(emit->buffer, bracket);
+    writer->depth--;
+    if (writer->has_items[writer->depth])
+        line_break(writer);
+    buffer_append_byte(writer->buffer, bracket);
 }
 
 static void quoted(struct buffer *buffer, struct slice s)
@@ -90,97 +90,97 @@ static void quoted(struct buffer *buffer, struct slice s)
     buffer_append_byte(buffer, '"');
 }
 
-void emit_init(struct emit *emit, struct buffer *buffer, bool pretty)
+void json_writer_init(struct json_writer *writer, struct buffer *buffer, bool pretty)
 {
-    *emit = (struct emit){.buffer = buffer, .pretty = pretty};
+    *writer = (struct json_writer){.buffer = buffer, .pretty = pretty};
 }
 
-void emit_object(struct emit *emit)
+void json_write_object(struct json_writer *writer)
 {
-    begin(emit, '{');
+    begin(writer, '{');
 }
 
-void emit_object_end(struct emit *emit)
+void json_write_object_end(struct json_writer *writer)
 {
-    end(emit, '}');
+    end(writer, '}');
 }
 
-void emit_array(struct emit *emit)
+void json_write_array(struct json_writer *writer)
 {
-    begin(emit, '[');
+    begin(writer, '[');
 }
 
-void emit_array_end(struct emit *emit)
+void json_write_array_end(struct json_writer *writer)
 {
-    end(emit, ']');
+    end(writer, ']');
 }
 
-void emit_key(struct emit *emit, const char *key)
+void json_write_key(struct json_writer *writer, const char *key)
 {
-    emit_key_slice(emit, slice_from_string(key));
+    json_write_key_slice(writer, slice_from_string(key));
 }
 
-void emit_key_slice(struct emit *emit, struct slice key)
+void json_write_key_slice(struct json_writer *writer, struct slice key)
 {
-    before_item(emit);
-    quoted(emit->buffer, key);
-    buffer_append(emit->buffer, ": ", emit->pretty ? 2 : 1);
-    emit->after_key = true;
+    before_item(writer);
+    quoted(writer->buffer, key);
+    buffer_append(writer->buffer, ": ", writer->pretty ? 2 : 1);
+    writer->after_key = true;
 }
 
-void emit_string(struct emit *emit, struct slice value)
+void json_write_string(struct json_writer *writer, struct slice value)
 {
-    before_value(emit);
-    quoted(emit->buffer, value);
+    before_value(writer);
+    quoted(writer->buffer, value);
 }
 
-void emit_cstring(struct emit *emit, const char *value)
+void json_write_cstring(struct json_writer *writer, const char *value)
 {
     if (value == NULL)
-        emit_null(emit);
+        json_write_null(writer);
     else
-        emit_string(emit, slice_from_string(value));
+        json_write_string(writer, slice_from_string(value));
 }
 
-void emit_u64(struct emit *emit, uint64_t value)
+void json_write_u64(struct json_writer *writer, uint64_t value)
 {
-    before_value(emit);
-    buffer_printf(emit->buffer, "%llu", (unsigned long long)value);
+    before_value(writer);
+    buffer_printf(writer->buffer, "%llu", (unsigned long long)value);
 }
 
-void emit_i64(struct emit *emit, int64_t value)
+void json_write_i64(struct json_writer *writer, int64_t value)
 {
-    before_value(emit);
-    buffer_printf(emit->buffer, "%lld", (long long)value);
+    before_value(writer);
+    buffer_printf(writer->buffer, "%lld", (long long)value);
 }
 
-void emit_u64_string(struct emit *emit, uint64_t value)
+void json_write_u64_string(struct json_writer *writer, uint64_t value)
 {
-    before_value(emit);
-    buffer_printf(emit->buffer, "\"%llu\"", (unsigned long long)value);
+    before_value(writer);
+    buffer_printf(writer->buffer, "\"%llu\"", (unsigned long long)value);
 }
 
-void emit_bool(struct emit *emit, bool value)
+void json_write_bool(struct json_writer *writer, bool value)
 {
-    emit_raw(emit, value ? SLICE("true") : SLICE("false"));
+    json_write_raw(writer, value ? SLICE("true") : SLICE("false"));
 }
 
-void emit_null(struct emit *emit)
+void json_write_null(struct json_writer *writer)
 {
-    emit_raw(emit, SLICE("null"));
+    json_write_raw(writer, SLICE("null"));
 }
 
-void emit_text(struct emit *emit, const char *key, struct slice text)
+void json_write_text(struct json_writer *writer, const char *key, struct slice text)
 {
-    emit_key(emit, key);
+    json_write_key(writer, key);
     if (text.size > 0)
-        emit_string(emit, text);
+        json_write_string(writer, text);
     else
-        emit_null(emit);
+        json_write_null(writer);
 }
 
-void emit_raw(struct emit *emit, struct slice json)
+void json_write_raw(struct json_writer *writer, struct slice json)
 {
-    before_value(emit);
-    buffer_append_slice(emit->buffer, json);
+    before_value(writer);
+    buffer_append_slice(writer->buffer, json);
 }

@@ -6,33 +6,34 @@
 
 #include "base/buffer.h"
 
-#define EMIT_DEPTH 80
+#define JSON_WRITER_DEPTH 80
 
-struct emit {
+struct json_writer {
     struct buffer *buffer; /* borrowed */
     unsigned depth;
-    bool has_items[EMIT_DEPTH];
+    bool has_items[JSON_WRITER_DEPTH];
     bool after_key;
     bool pretty; /* two spaces of indent */
 };
 
-void emit_init(struct emit *emit, struct buffer *buffer, bool pretty);
-void emit_object(struct emit *emit);     /* { */
-void emit_object_end(struct emit *emit); /* } */
-void emit_array(struct emit *emit);
-void emit_array_end(struct emit *emit);
-void emit_key(struct emit *emit, const char *key);
-void emit_key_slice(struct emit *emit, struct slice key);
-void emit_string(struct emit *emit, struct slice value);
-void emit_cstring(struct emit *emit, const char *value); /* NULL: null */
-void emit_u64(struct emit *emit, uint64_t value);
-void emit_i64(struct emit *emit, int64_t value);
-void emit_u64_string(struct emit *emit, uint64_t value); /* ids and revisions: "4182" */
-void emit_bool(struct emit *emit, bool value);
-void emit_null(struct emit *emit);
+void json_writer_init(struct json_writer *writer, struct buffer *buffer, bool pretty);
+void json_write_object(struct json_writer *writer);     /* { */
+void json_write_object_end(struct json_writer *writer); /* } */
+void json_write_array(struct json_writer *writer);
+void json_write_array_end(struct json_writer *writer);
+void json_write_key(struct json_writer *writer, const char *key);
+void json_write_key_slice(struct json_writer *writer, struct slice key);
+void json_write_string(struct json_writer *writer, struct slice value);
+void json_write_cstring(struct json_writer *writer, const char *value); /* NULL: null */
+void json_write_u64(struct json_writer *writer, uint64_t value);
+void json_write_i64(struct json_writer *writer, int64_t value);
+void json_write_u64_string(struct json_writer *writer,
+                           uint64_t value); /* ids and revisions: "4182" */
+void json_write_bool(struct json_writer *writer, bool value);
+void json_write_null(struct json_writer *writer);
 /* Writes a key and a string value, or null if `text` is empty. */
-void emit_text(struct emit *emit, const char *key, struct slice text);
+void json_write_text(struct json_writer *writer, const char *key, struct slice text);
 /* Writes a value that is already encoded as JSON. */
-void emit_raw(struct emit *emit, struct slice json);
+void json_write_raw(struct json_writer *writer, struct slice json);
 
 #endif

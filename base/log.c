@@ -133,7 +133,7 @@ void log_level_set(enum log_level level)
     atomic_store_explicit(&level_now, (int)level, memory_order_relaxed);
 }
 
-const char *log_level_word(enum log_level level)
+const char *log_level_name(enum log_level level)
 {
     return level_words[level];
 }

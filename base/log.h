@@ -33,7 +33,7 @@ struct log_pair {
 /* Process-wide; set before threads start, level may change at any time. */
 void log_configure(enum log_level level, enum log_format format, const char *node_name);
 void log_level_set(enum log_level level);
-const char *log_level_word(enum log_level level);
+const char *log_level_name(enum log_level level);
 
 /* A module whose log level can temporarily differ from that of the process. */
 struct log_module {

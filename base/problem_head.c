@@ -2,20 +2,20 @@
 
 #include <stdio.h>
 
-void problem_head_emit(struct emit *emit, struct slice title, unsigned status,
+void problem_head_emit(struct json_writer *writer, struct slice title, unsigned status,
                        enum result code, const char *detail)
 {
     char type[64];
 
-    snprintf(type, sizeof type, "urn:quorumgate:%s", result_word(code));
-    emit_key(emit, "type");
-    emit_cstring(emit, type);
-    emit_key(emit, "title");
-    emit_string(emit, title);
-    emit_key(emit, "status");
-    emit_u64(emit, status);
-    emit_key(emit, "code");
-    emit_cstring(emit, result_word(code));
-    emit_key(emit, "detail");
-    emit_cstring(emit, detail);
+    snprintf(type, sizeof type, "urn:quorumgate:%s", result_name(code));
+    json_write_key(writer, "type");
+    json_write_cstring(writer, type);
+    json_write_key(writer, "title");
+    json_write_string(writer, title);
+    json_write_key(writer, "status");
+    json_write_u64(writer, status);
+    json_write_key(writer, "code");
+    json_write_cstring(writer, result_name(code));
+    json_write_key(writer, "detail");
+    json_write_cstring(writer, detail);
 }

@@ -8,7 +8,7 @@
 #include "base/json_write.h"
 
 /* The caller must have opened the JSON object. */
-void problem_head_emit(struct emit *emit, struct slice title, unsigned status,
+void problem_head_emit(struct json_writer *writer, struct slice title, unsigned status,
                        enum result code, const char *detail);
 
 #endif

@@ -1,10 +1,10 @@
 /* Reads msgpack without allocating; base/pack.h writes it. msgpack-c's unpacker is not
  * used, because it allocates for a declared count before it has seen the items.
  *
- * One decoder has two interfaces. wire_*() is lenient: it accepts any integer width and can
- * skip unknown items, for records and messages that a newer version may extend. unpack_*()
- * is strict: numbers and lengths must have their shortest form, so that equal values have
- * equal bytes on every node.
+ * One decoder has two interfaces. unpack_reader is lenient: it accepts any integer width
+ * and can skip unknown items, for records and messages that a newer version may extend.
+ * unpack is strict: numbers and lengths must have their shortest form, so that equal values
+ * have equal bytes on every node.
  *
  * Both borrow the input. After the first error, `failed` stays set and every later read
  * fails. */
@@ -13,33 +13,33 @@
 
 #include "base/pack.h"
 
-struct wire {
+struct unpack_reader {
     struct slice rest; /* the unread bytes */
     bool failed;
     bool
         is_strict; /* unsigned integers, lengths and counts must have their shortest form */
 };
 
-static inline void wire_init(struct wire *wire, struct slice bytes)
+static inline void unpack_reader_init(struct unpack_reader *reader, struct slice bytes)
 {
-    *wire = (struct wire){.rest = bytes};
+    *reader = (struct unpack_reader){.rest = bytes};
 }
 /* These return false and set `failed` if the next item has another type, is truncated or is
  * out of range. A count never exceeds the number of bytes left. */
-bool wire_read_map(struct wire *wire, size_t *ret_count);
-bool wire_read_array(struct wire *wire, size_t *ret_count);
+bool unpack_read_map(struct unpack_reader *reader, size_t *ret_count);
+bool unpack_read_array(struct unpack_reader *reader, size_t *ret_count);
 /* Reads the header of an array of exactly `count` items. */
-bool wire_open_array(struct wire *wire, size_t count);
-bool wire_read_bool(struct wire *wire, bool *ret_value);
-bool wire_read_u64(struct wire *wire, uint64_t *ret_value);
-bool wire_read_u32(struct wire *wire, uint32_t *ret_value);
-bool wire_read_i64(struct wire *wire, int64_t *ret_value);
+bool unpack_open_array(struct unpack_reader *reader, size_t count);
+bool unpack_read_bool(struct unpack_reader *reader, bool *ret_value);
+bool unpack_read_u64(struct unpack_reader *reader, uint64_t *ret_value);
+bool unpack_read_u32(struct unpack_reader *reader, uint32_t *ret_value);
+bool unpack_read_i64(struct unpack_reader *reader, int64_t *ret_value);
 /* Accepts str and bin. */
-bool wire_read_string(struct wire *wire, struct slice *ret_value);
+bool unpack_read_string(struct unpack_reader *reader, struct slice *ret_value);
 /* Consumes a nil if it is next. Never sets `failed`. */
-bool wire_take_nil(struct wire *wire);
+bool unpack_take_nil(struct unpack_reader *reader);
 /* Skips one item, nested at most 64 deep. `ret_bytes`, if not NULL, gets its encoding. */
-bool wire_skip(struct wire *wire, struct slice *ret_bytes);
+bool unpack_skip(struct unpack_reader *reader, struct slice *ret_bytes);
 
 /* A failed strict read returns 0, false or an empty slice. A decoder can therefore read all
  * its fields and then check once, with unpack_done(). */

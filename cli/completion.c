@@ -31,7 +31,7 @@ static void next_words(const char *prefix, char separator)
 static void kinds(void)
 {
     for (enum kind kind = 0; kind < KIND_COUNT; kind++)
-        printf("%s ", kind_word(kind));
+        printf("%s ", kind_key(kind));
 }
 
 static void options_of(const struct option *options)

@@ -9,9 +9,9 @@
 
 static int run_version(struct invocation *invocation)
 {
-    struct answer response;
+    struct admin_reply response;
     struct client *client;
-    struct call request = {.method = "GET", .target = SLICE("/v1/version")};
+    struct admin_request request = {.method = "GET", .target = SLICE("/v1/version")};
     struct error err = ERROR_NONE;
     bool is_json = invocation->output == OUTPUT_JSON;
 
@@ -23,7 +23,7 @@ static int run_version(struct invocation *invocation)
         if (client_request(client, &request, &response, &err) == GW_OK) {
             printf(is_json ? ",\"server\":\"%.*s\"" : "gwd   %.*s\n",
                    SLICE_ARG(value_text(response.root, "version")));
-            answer_free(&response);
+            admin_reply_free(&response);
         }
         client_close(client);
     }

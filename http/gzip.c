@@ -36,7 +36,7 @@ void gzip_free(struct gzip *gzip)
     free(gzip);
 }
 
-struct gzip_position gzip_tell(const struct gzip *gzip)
+struct gzip_position gzip_get_position(const struct gzip *gzip)
 {
     return gzip->position;
 }

@@ -23,7 +23,7 @@ struct gzip_position {
 struct gzip *gzip_new(void);
 void gzip_free(struct gzip *gzip);
 /* The stream's position. Valid before the first write and after a completed flush. */
-struct gzip_position gzip_tell(const struct gzip *gzip);
+struct gzip_position gzip_get_position(const struct gzip *gzip);
 /* Begins a new stream if `position` is all zero, or else continues one, whose earlier data
  * then no longer serves as a dictionary. `level`: 1 (fast) to 9 (small). */
 void gzip_begin(struct gzip *gzip, int level, struct gzip_position position);

@@ -410,8 +410,8 @@ static bool take_lines(struct slice rest, struct h2_field *fields, size_t capaci
     return true;
 }
 
-size_t h2_head_of_answer(struct slice head, struct h2_field *fields, size_t capacity,
-                         unsigned *ret_status)
+size_t h2_head_of_response(struct slice head, struct h2_field *fields, size_t capacity,
+                           unsigned *ret_status)
 {
     static const size_t at = sizeof("HTTP/1.1 ") - 1;
     struct slice line;

@@ -63,8 +63,8 @@ bool h2_head_trailers(struct h2_fields *fields, bool is_response, struct slice *
 /* Splits a response head from h1_write.h into fields, and lowercases the names in place.
  * HTTP/1 connection headers are omitted. Returns the number of fields, or 0 if they exceed
  * `capacity` or the head is invalid. */
-size_t h2_head_of_answer(struct slice head, struct h2_field *fields, size_t capacity,
-                         unsigned *ret_status);
+size_t h2_head_of_response(struct slice head, struct h2_field *fields, size_t capacity,
+                           unsigned *ret_status);
 /* The same for a request. "TE: trailers" stays. */
 size_t h2_head_of_request(struct slice head, struct slice scheme, struct h2_field *fields,
                           size_t capacity);

@@ -115,7 +115,7 @@ bool trace_state_is_valid(struct slice list)
     return count > 0;
 }
 
-uint64_t trace_context_chance(const struct trace_context *context)
+uint64_t trace_context_randomness(const struct trace_context *context)
 {
     uint64_t randomness = 0;
 
@@ -125,7 +125,7 @@ uint64_t trace_context_chance(const struct trace_context *context)
 }
 
 /* As in OpenTelemetry's samplers, the upper part of the range is sampled. */
-bool trace_chance_is_within(uint64_t randomness, uint32_t share)
+bool trace_randomness_is_within(uint64_t randomness, uint32_t share)
 {
     const uint64_t least = (UINT64_C(1) << 56) / ALL * (ALL - (share > ALL ? ALL : share));
     return share > 0 && randomness >= least;

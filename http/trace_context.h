@@ -27,8 +27,8 @@ bool trace_state_is_valid(struct slice list);
 void trace_id_write(uint64_t id, char out[TRACE_SPAN_SIZE]);
 /* The random part of the trace ID: its last 56 bits. All services that sample by it make
  * the same decision. */
-uint64_t trace_context_chance(const struct trace_context *context);
+uint64_t trace_context_randomness(const struct trace_context *context);
 /* Whether a 56-bit random value falls within `share`, which is in units of 1/10,000. */
-bool trace_chance_is_within(uint64_t randomness, uint32_t share);
+bool trace_randomness_is_within(uint64_t randomness, uint32_t share);
 
 #endif

@@ -158,9 +158,9 @@ bool uri_path_has_dot_segment(struct slice path)
 /* Whether the normal form writes this byte as an escape. */
 static bool is_escaped(int byte, bool was_escaped)
 {
-    if (GW_PLANTED("path-keeps-unreserved-escapes") && was_escaped)
+    if (GW_INJECTED_BUG("path-keeps-unreserved-escapes") && was_escaped)
         return true;
-    if (GW_PLANTED("path-keeps-raw-utf8") && byte >= 0x80)
+    if (GW_INJECTED_BUG("path-keeps-raw-utf8") && byte >= 0x80)
         return was_escaped;
     return was_escaped ? !fields_is((char)byte, FIELDS_UNRESERVED) : !is_visible(byte);
 }

@@ -6,7 +6,7 @@
 #include "base/slice.h"
 
 /* The size of the buffer that the normal form of a path of `size` bytes may need. */
-#define URI_PATH_ROOM(size) (3 * (size) + 1)
+#define URI_PATH_CAPACITY(size) (3 * (size) + 1)
 
 /* The fast test for an ordinary path. True means that the path is in normal form and that
  * all servers read it alike. False proves nothing. */
@@ -17,8 +17,8 @@ bool uri_path_is_plain(struct slice path);
  * "." and "..". An empty path becomes "/".
  *
  * Returns false for a malformed escape, NUL, overlong UTF-8, and a dot segment that only
- * some servers see ("..;x", "..%2F", "..\"). `out` holds URI_PATH_ROOM(path.size) bytes and
- * does not overlap the path. *ret_path is the input itself if nothing changes. */
+ * some servers see ("..;x", "..%2F", "..\"). `out` holds URI_PATH_CAPACITY(path.size) bytes
+ * and does not overlap the path. *ret_path is the input itself if nothing changes. */
 bool uri_path_normalise(struct slice path, char *out, struct slice *ret_path);
 
 /* The functions below take a path that uri_path_normalise accepts. */

@@ -34,19 +34,22 @@ void files_change_deinit(struct files_change *change)
 }
 
 /* GW_OK: there is a response, of any status. The caller frees it in every case. */
-static enum result call_node(const struct files_options *options, const struct call *call,
-                             struct answer *ret_response, struct error *err)
+static enum result call_node(const struct files_options *options,
+                             const struct admin_request *call,
+                             struct admin_reply *ret_response, struct error *err)
 {
     const uint64_t deadline_ms = time_monotonic_ms() + CALL_TIMEOUT_MS;
-    const struct call_deadlines deadlines = {deadline_ms, deadline_ms, deadline_ms};
+    const struct admin_request_deadlines deadlines = {deadline_ms, deadline_ms,
+                                                      deadline_ms};
     struct error ignored = ERROR_NONE;
     char endpoint[4200];
     bool was_sent;
 
     snprintf(endpoint, sizeof endpoint, "unix:%s", options->admin_socket);
-    answer_init(ret_response);
-    enum result result = call_run(call, slice_from_string(endpoint), NULL, call->request_id,
-                                  &deadlines, ret_response, &was_sent, err);
+    admin_reply_init(ret_response);
+    enum result result =
+        admin_request_run(call, slice_from_string(endpoint), NULL, call->request_id,
+                          &deadlines, ret_response, &was_sent, err);
     if (result == GW_OK)
         ret_response->root =
             json_read(&ret_response->arena, buffer_slice(&ret_response->body), &ignored);
@@ -88,14 +91,15 @@ struct sealing {
 
 static enum result fetch_key(struct sealing *sealing)
 {
-    const struct call call = {.method = "GET", .target = SLICE("/v1/cluster/status")};
-    struct answer response;
+    const struct admin_request call = {.method = "GET",
+                                       .target = SLICE("/v1/cluster/status")};
+    struct admin_reply response;
 
     if (call_node(sealing->options, &call, &response, &sealing->key_err) == GW_OK &&
         (!base64_decode(&sealing->key, value_text(response.root, "sealKey")) ||
          sealing->key.size != SEAL_PUBLIC_SIZE))
         error_set(&sealing->key_err, GW_AGAIN, "the key for secrets is not available yet");
-    answer_free(&response);
+    admin_reply_free(&response);
     return sealing->key_err.code;
 }
 
@@ -115,8 +119,8 @@ static bool seal(void *context, struct arena *arena, struct slice plain,
     SHA256((const unsigned char *)plain.data, plain.size, hash);
     buffer_append(&sealing->content, hash, sizeof hash);
     buffer_init(&text, 0);
-    const bool is_sealed =
-        secret_give((const uint8_t *)sealing->key.data, plain, &text, err) == GW_OK;
+    const bool is_sealed = secret_seal_for_cluster((const uint8_t *)sealing->key.data,
+                                                   plain, &text, err) == GW_OK;
     if (is_sealed)
         *ret_sealed = arena_copy(arena, buffer_slice(&text));
     buffer_deinit(&text);
@@ -130,7 +134,7 @@ static enum result resolve(struct files_change *change, struct error *err)
     const struct environment environment = {.get = source_files_getenv};
     struct sealing sealing = {.options = change->options};
     uint8_t hash[SHA256_DIGEST_LENGTH];
-    struct emit emit;
+    struct json_writer writer;
 
     buffer_init(&sealing.content, 0);
     buffer_init(&sealing.key, 1024);
@@ -138,8 +142,8 @@ static enum result resolve(struct files_change *change, struct error *err)
     source_load_content(&change->source, source_files_read, NULL, &environment,
                         &change->diagnostics);
     buffer_printf(&sealing.content, "%s", change->options->cluster_id);
-    emit_init(&emit, &sealing.content, false);
-    source_emit_objects(&emit, &change->source);
+    json_writer_init(&writer, &sealing.content, false);
+    source_emit_objects(&writer, &change->source);
     source_seal_secrets(&change->source, source_files_read, seal, &sealing, &environment,
                         &change->diagnostics);
     SHA256((const unsigned char *)sealing.content.data, sealing.content.size, hash);
@@ -213,7 +217,7 @@ static void check_duplicates(struct files_change *change)
 
 enum result files_change_load(struct files_change *change, struct error *err)
 {
-    struct emit emit;
+    struct json_writer writer;
     char message[128];
 
     if (read_paths(change, err) != GW_OK ||
@@ -224,11 +228,11 @@ enum result files_change_load(struct files_change *change, struct error *err)
     if (diagnostics_failed(&change->diagnostics))
         return report_diagnostics(change, err);
     snprintf(message, sizeof message, "gwd -f on %s", change->options->node_name);
-    emit_init(&emit, &change->body, false);
-    source_emit_objects(&emit, &change->source);
-    emit_key(&emit, "message");
-    emit_cstring(&emit, message);
-    emit_object_end(&emit);
+    json_writer_init(&writer, &change->body, false);
+    source_emit_objects(&writer, &change->source);
+    json_write_key(&writer, "message");
+    json_write_cstring(&writer, message);
+    json_write_object_end(&writer);
     if (change->body.size > VALUE_DOCUMENT_MAX)
         return error_set(err, GW_INVALID,
                          "the files are larger than one transaction (16 MiB of JSON); "
@@ -254,8 +258,8 @@ static size_t log_failed_listeners(const struct value *failures)
     return failures->count;
 }
 
-static enum result read_response(struct files_change *change, const struct answer *response,
-                                 struct error *err)
+static enum result read_response(struct files_change *change,
+                                 const struct admin_reply *response, struct error *err)
 {
     const struct slice detail = value_text(response->root, "detail");
 
@@ -282,16 +286,16 @@ static enum result read_response(struct files_change *change, const struct answe
 static enum result send_change(struct files_change *change, const char *request_id,
                                struct error *err)
 {
-    const struct call call = {.method = "POST",
-                              .target = SLICE("/v1/apply?wait=" LISTENER_WAIT_MS),
-                              .body = buffer_slice(&change->body),
-                              .request_id = request_id};
-    struct answer response;
+    const struct admin_request call = {.method = "POST",
+                                       .target = SLICE("/v1/apply?wait=" LISTENER_WAIT_MS),
+                                       .body = buffer_slice(&change->body),
+                                       .request_id = request_id};
+    struct admin_reply response;
 
     enum result result = call_node(change->options, &call, &response, err);
     if (result == GW_OK)
         result = read_response(change, &response, err);
-    answer_free(&response);
+    admin_reply_free(&response);
     return result;
 }
 

@@ -47,7 +47,7 @@ static void on_visible(void *owner)
 
 static void on_publish(void *owner, struct runtime_config *runtime)
 {
-    health_snapshot(((struct health_bridge *)owner)->health, runtime);
+    health_set_runtime_config(((struct health_bridge *)owner)->health, runtime);
 }
 
 static void on_forwarded(void *owner, struct member_forwarded *forwarded)

@@ -16,7 +16,7 @@ static enum result open_control(struct node *node, struct error *err)
     const struct control_options options = node_control_options(node);
 
     if (control_open(&node->loop, &options, &node->control, err) != GW_OK ||
-        node_side_open(node, err) != GW_OK)
+        node_workers_open(node, err) != GW_OK)
         return err->code;
     node->health_bridge.node = node->identity.node_id;
     node->health_bridge.data_dir = node->data_dir;
@@ -75,7 +75,7 @@ static bool finish_hot_restart(struct node *node)
     struct hot_restart *hot_restart = &node->hot_restart;
 
     node->phase = NODE_LET_GO;
-    control_let_go(node->control);
+    control_release(node->control);
     stop_files(node);
     if (hot_restart->state == HOT_RESTART_WAITING) {
         size_t count;
@@ -120,7 +120,7 @@ static enum result reopen_control(struct node *node, struct error *err)
         for (size_t i = 0; i < node->kept_count; i++)
             node->kept[i].fd = fcntl(node->kept[i].fd, F_DUPFD_CLOEXEC, 3);
         node->phase = NODE_LET_GO;
-        control_let_go(old);
+        control_release(old);
         control_forget_listeners(old);
         struct control **more =
             realloc(node->before, (node->before_count + 1) * sizeof(struct control *));

@@ -70,7 +70,7 @@ void node_notify(const char *state);
 
 /* proxy_bridge.c */
 /* Starts the workers on the first call, and connects the control plane to them. */
-enum result node_side_open(struct node *node, struct error *err);
+enum result node_workers_open(struct node *node, struct error *err);
 /* On SIGHUP. Added workers serve once they have sockets. Removed workers drain once the
  * remaining ones have taken over their sockets. */
 void node_workers_change(struct node *node, unsigned count);

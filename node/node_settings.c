@@ -103,7 +103,7 @@ static void list_certificate_names(struct node *node)
         struct slice host;
         uint16_t port;
         if (host_port_parse(addresses[i], false, &host, &port) &&
-            certificate_name_is_fit(host))
+            certificate_name_is_valid(host))
             node->certificate_names[count++] = host;
     }
     node->certificate_name_count = count;

@@ -59,11 +59,11 @@ static void workers_leave(void *owner, unsigned place, bool is_on)
     worker_leave(node->worker_pool.workers[place], is_on);
 }
 
-static bool workers_recall(void *owner, struct slice request_id, struct buffer *out)
+static bool workers_recent_errors(void *owner, struct slice request_id, struct buffer *out)
 {
     struct node *node = owner;
-    return node->worker_pool.recall != NULL &&
-           recent_errors_find(node->worker_pool.recall, request_id, out);
+    return node->worker_pool.recent_errors != NULL &&
+           recent_errors_find(node->worker_pool.recent_errors, request_id, out);
 }
 
 static size_t workers_spans(void *owner, struct buffer *out)
@@ -79,7 +79,7 @@ static void workers_relay(void *owner, int fd)
     worker_pool_relay(&node->worker_pool, fd);
 }
 
-static void workers_ban(void *owner, unsigned place, struct banned *banned)
+static void workers_ban(void *owner, unsigned place, struct ban_set *banned)
 {
     struct node *node = owner;
 
@@ -103,8 +103,8 @@ static void workers_load(void *owner, unsigned place, struct control_load *ret_l
     worker_load(node->worker_pool.workers[place], &load);
     *ret_load = (struct control_load){.in_flight = load.in_flight,
                                       .begun = load.begun,
-                                      .turned_away = load.turned_away,
-                                      .answered = load.answered,
+                                      .rejected = load.rejected,
+                                      .responded = load.responded,
                                       .failed = load.failed,
                                       .lag_ms = load.lag_ms,
                                       .processor_us = load.processor_us,
@@ -150,20 +150,20 @@ void node_workers_change(struct node *node, unsigned count)
                        (uint32_t)node->settings.document.drain.wait_ms);
 }
 
-enum result node_side_open(struct node *node, struct error *err)
+enum result node_workers_open(struct node *node, struct error *err)
 {
-    struct control_side side = {.owner = node,
-                                .publish = workers_publish,
-                                .drain = workers_drain,
-                                .leave = workers_leave,
-                                .turned_ms = workers_turned_ms,
-                                .load = workers_load,
-                                .relay = workers_relay,
-                                .ban = workers_ban,
-                                .compile_filters = filter_list_compile,
-                                .dry_run = dry_run,
-                                .recall = workers_recall,
-                                .spans = workers_spans};
+    struct control_data_plane side = {.owner = node,
+                                      .publish = workers_publish,
+                                      .drain = workers_drain,
+                                      .leave = workers_leave,
+                                      .turned_ms = workers_turned_ms,
+                                      .load = workers_load,
+                                      .relay = workers_relay,
+                                      .ban = workers_ban,
+                                      .compile_filters = filter_list_compile,
+                                      .dry_run = dry_run,
+                                      .recent_errors = workers_recent_errors,
+                                      .spans = workers_spans};
 
     if (node->worker_pool.count == 0) {
         /* Started only now, so that errors in the data directory are reported first. */
@@ -179,7 +179,7 @@ enum result node_side_open(struct node *node, struct error *err)
     }
     side.workers = node->worker_pool.count;
     side.route_stats = &node->worker_pool.shared_counters->route_stats;
-    side.strikes = &node->worker_pool.shared_counters->strikes;
+    side.failures = &node->worker_pool.shared_counters->failures;
     side.failure_times = &node->worker_pool.shared_counters->failure_times;
     side.limit_hits = &node->worker_pool.shared_counters->limit_hits;
     side.quotas = &node->worker_pool.shared_counters->quotas;

@@ -61,7 +61,7 @@ SCHEMA(peer_schema, struct settings_peer, "peer", .fields = peer_fields);
 static const struct field admin_fields[] = {
     BIND(1, struct settings_admin, listen, "listen", .initial = "127.0.0.1:7001",
          .help = "The address of the admin API (TLS)."),
-    LIST(HOST, 2, struct settings_admin, names, "names", .check = certificate_name_is_fit,
+    LIST(HOST, 2, struct settings_admin, names, "names", .check = certificate_name_is_valid,
          .expected = "a host name or an IP address",
          .help = "Extra host names and IP addresses for the node's certificate."),
     STRING(3, struct settings_admin, socket, "socket",

@@ -91,7 +91,7 @@ enum result worker_pool_grow(struct worker_pool *worker_pool, unsigned count,
             .control = &worker_pool->mailbox,
             .shared_counters = worker_pool->shared_counters,
             .access_log = worker_pool->access_log,
-            .recall = worker_pool->recall,
+            .recent_errors = worker_pool->recent_errors,
             .spans = worker_pool->spans,
             .descriptors = most_descriptors(),
             .memory_bytes = memory_available_bytes(),
@@ -112,9 +112,9 @@ enum result worker_pool_open(struct worker_pool *worker_pool, uv_loop_t *loop,
         access_log_open(SETTINGS_WORKERS_MAX, &worker_pool->access_log, err) != GW_OK)
         return err->code;
     worker_pool->shared_counters = shared_counters_new();
-    worker_pool->recall = recent_errors_new();
+    worker_pool->recent_errors = recent_errors_new();
     worker_pool->spans = spans_new(SETTINGS_WORKERS_MAX);
-    if (worker_pool->shared_counters == NULL || worker_pool->recall == NULL ||
+    if (worker_pool->shared_counters == NULL || worker_pool->recent_errors == NULL ||
         worker_pool->spans == NULL)
         return error_set(err, GW_NO_MEMORY, "start workers");
     mailbox_unref(&worker_pool->mailbox);
@@ -163,8 +163,8 @@ void worker_pool_close(struct worker_pool *worker_pool)
     for (unsigned n = 0; n < SETTINGS_WORKERS_MAX; n++)
         worker_stop(worker_pool->leaving[n]);
     access_log_close(worker_pool->access_log);
-    recent_errors_free(worker_pool->recall);
-    worker_pool->recall = NULL;
+    recent_errors_free(worker_pool->recent_errors);
+    worker_pool->recent_errors = NULL;
     spans_free(worker_pool->spans);
     worker_pool->spans = NULL;
     mailbox_close(&worker_pool->mailbox, NULL);

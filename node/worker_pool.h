@@ -17,7 +17,7 @@ struct worker_pool {
     struct mailbox mailbox; /* messages from workers */
     struct metrics *metrics;
     struct access_log *access_log;
-    struct recent_errors *recall;
+    struct recent_errors *recent_errors;
     struct spans *spans;
     struct shared_counters *shared_counters; /* shared by all workers */
     char node_name[64];

@@ -113,7 +113,7 @@ static bool is_host_name(struct slice text)
     return true;
 }
 
-bool certificate_name_is_fit(struct slice name)
+bool certificate_name_is_valid(struct slice name)
 {
     char text[INET6_ADDRSTRLEN];
     uint8_t ip[16];

@@ -25,7 +25,7 @@ struct certificate_names {
 };
 
 /* Whether the name is valid as a subject alternative name. */
-bool certificate_name_is_fit(struct slice name);
+bool certificate_name_is_valid(struct slice name);
 
 /* Creates a self-signed CA that is valid for ten years. The caller owns the result. */
 enum result certificate_make_ca(EVP_PKEY *key, const char *cluster_id, uint64_t now_ms,

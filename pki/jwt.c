@@ -58,20 +58,20 @@ static enum jwt_result check_unique(const struct jwt_claim *claims, uint32_t cou
 static enum jwt_result read_members(struct slice text, struct arena *arena,
                                     struct jwt_claim **ret_claims, uint32_t *ret_count)
 {
-    struct scan_value object, name;
+    struct json_scan_value object, name;
     struct jwt_claim claim;
     uint32_t count = 0;
 
-    if (!scan_text(text, &object) || object.type != SCAN_OBJECT)
+    if (!json_scan_text(text, &object) || object.type != JSON_SCAN_OBJECT)
         return JWT_MALFORMED;
-    for (struct slice rest = object.text; scan_member(&rest, &name, &claim.value);)
+    for (struct slice rest = object.text; json_scan_member(&rest, &name, &claim.value);)
         count++;
     struct jwt_claim *claims = arena_alloc(arena, (count + 1) * sizeof *claims);
     if (claims == NULL)
         return JWT_NO_MEMORY;
     count = 0;
-    for (struct slice rest = object.text; scan_member(&rest, &name, &claim.value);) {
-        claim.name = scan_string(&name, arena);
+    for (struct slice rest = object.text; json_scan_member(&rest, &name, &claim.value);) {
+        claim.name = json_scan_string(&name, arena);
         if (claim.name.data == NULL)
             return JWT_NO_MEMORY;
         claims[count++] = claim;
@@ -81,8 +81,8 @@ static enum jwt_result read_members(struct slice text, struct arena *arena,
     return check_unique(claims, count, arena);
 }
 
-static const struct scan_value *find(const struct jwt_claim *claims, uint32_t count,
-                                     struct slice name)
+static const struct json_scan_value *find(const struct jwt_claim *claims, uint32_t count,
+                                          struct slice name)
 {
     for (uint32_t i = 0; i < count; i++)
         if (slice_equal(claims[i].name, name))
@@ -99,15 +99,15 @@ static enum jwt_result read_header(struct slice header, struct arena *arena,
 
     if (result != JWT_OK)
         return result;
-    const struct scan_value *algorithm = find(members, count, SLICE("alg")),
-                            *kid = find(members, count, SLICE("kid"));
+    const struct json_scan_value *algorithm = find(members, count, SLICE("alg")),
+                                 *kid = find(members, count, SLICE("kid"));
     if (find(members, count, SLICE("crit")) != NULL)
         return JWT_CRITICAL;
-    if (algorithm == NULL || algorithm->type != SCAN_STRING ||
-        (kid != NULL && kid->type != SCAN_STRING))
+    if (algorithm == NULL || algorithm->type != JSON_SCAN_STRING ||
+        (kid != NULL && kid->type != JSON_SCAN_STRING))
         return JWT_MALFORMED;
     jwt->algorithm = (uint8_t)jwt_algorithm_of(algorithm->text);
-    jwt->kid = kid == NULL ? SLICE("") : scan_string(kid, arena);
+    jwt->kid = kid == NULL ? SLICE("") : json_scan_string(kid, arena);
     return jwt->algorithm == JWT_ALGORITHM_COUNT ? JWT_BAD_ALGORITHM : JWT_OK;
 }
 
@@ -268,18 +268,18 @@ enum jwt_result jwt_verify(const struct jwt *jwt, const struct jwks *jwks,
 /* ---- claims ---- */
 
 struct path_match {
-    struct scan_value value;
+    struct json_scan_value value;
     size_t name_size; /* of the member that leads to it; 0: no match yet */
 };
 
 /* Updates *match if `path` is this member or leads through it, unless a longer name has
  * matched. Of nested members with the same name the last one counts (RFC 7519 §4). The
  * scanner limits the depth. */
-static void match_member(struct slice name, const struct scan_value *value,
+static void match_member(struct slice name, const struct json_scan_value *value,
                          struct slice path, struct arena *arena, struct path_match *match)
 {
     struct path_match inner = {.name_size = 0};
-    struct scan_value key, member;
+    struct json_scan_value key, member;
 
     if (name.size == 0 || name.size < match->name_size || !slice_starts_with(path, name))
         return;
@@ -287,25 +287,25 @@ static void match_member(struct slice name, const struct scan_value *value,
         *match = (struct path_match){*value, name.size};
         return;
     }
-    if (path.data[name.size] != '.' || value->type != SCAN_OBJECT)
+    if (path.data[name.size] != '.' || value->type != JSON_SCAN_OBJECT)
         return;
-    for (struct slice rest = value->text; scan_member(&rest, &key, &member);)
-        match_member(scan_string(&key, arena), &member, slice_from(path, name.size + 1),
-                     arena, &inner);
+    for (struct slice rest = value->text; json_scan_member(&rest, &key, &member);)
+        match_member(json_scan_string(&key, arena), &member,
+                     slice_from(path, name.size + 1), arena, &inner);
     if (inner.name_size > 0)
         *match = (struct path_match){inner.value, name.size};
 }
 
-const struct scan_value *jwt_claim(const struct jwt *jwt, struct slice name)
+const struct json_scan_value *jwt_claim(const struct jwt *jwt, struct slice name)
 {
-    const struct scan_value *literal = find(jwt->claims, jwt->claim_count, name);
+    const struct json_scan_value *literal = find(jwt->claims, jwt->claim_count, name);
     struct path_match match = {.name_size = 0};
 
     if (literal != NULL || slice_find_byte(name, '.') == SIZE_MAX)
         return literal;
     for (uint32_t i = 0; i < jwt->claim_count; i++)
         match_member(jwt->claims[i].name, &jwt->claims[i].value, name, jwt->arena, &match);
-    struct scan_value *nested =
+    struct json_scan_value *nested =
         match.name_size == 0 ? NULL : arena_alloc(jwt->arena, sizeof *nested);
     if (nested != NULL)
         *nested = match.value;
@@ -314,11 +314,11 @@ const struct scan_value *jwt_claim(const struct jwt *jwt, struct slice name)
 
 /* Converts seconds since 1970 to milliseconds, without the fraction. Large values saturate:
  * some issuers write INT64_MAX for "never". */
-static bool time_of(const struct scan_value *value, uint64_t *ret_ms)
+static bool time_of(const struct json_scan_value *value, uint64_t *ret_ms)
 {
     uint64_t seconds;
 
-    if (value == NULL || value->type != SCAN_NUMBER ||
+    if (value == NULL || value->type != JSON_SCAN_NUMBER ||
         slice_find_byte(value->text, 'e') != SIZE_MAX ||
         slice_find_byte(value->text, 'E') != SIZE_MAX ||
         !slice_parse_u64(slice_sub(value->text, 0, slice_find_byte(value->text, '.')),
@@ -328,27 +328,28 @@ static bool time_of(const struct scan_value *value, uint64_t *ret_ms)
     return true;
 }
 
-static bool is_string(const struct scan_value *value, struct slice text,
+static bool is_string(const struct json_scan_value *value, struct slice text,
                       struct arena *arena)
 {
-    if (value->type != SCAN_STRING)
+    if (value->type != JSON_SCAN_STRING)
         return false;
-    const struct slice string = scan_string(value, arena);
+    const struct slice string = json_scan_string(value, arena);
     return string.data != NULL && slice_equal(string, text);
 }
 
-static bool is_for(const struct scan_value *audience, const struct jwt_rules *rules,
+static bool is_for(const struct json_scan_value *audience, const struct jwt_rules *rules,
                    struct arena *arena)
 {
-    struct scan_value item;
+    struct json_scan_value item;
 
     if (audience == NULL)
         return false;
     for (uint32_t i = 0; i < rules->audience_count; i++) {
         if (is_string(audience, rules->audience[i], arena))
             return true;
-        for (struct slice rest = audience->type == SCAN_ARRAY ? audience->text : SLICE("");
-             scan_item(&rest, &item);)
+        for (struct slice rest = audience->type == JSON_SCAN_ARRAY ? audience->text
+                                                                   : SLICE("");
+             json_scan_item(&rest, &item);)
             if (is_string(&item, rules->audience[i], arena))
                 return true;
     }
@@ -358,8 +359,8 @@ static bool is_for(const struct scan_value *audience, const struct jwt_rules *ru
 enum jwt_result jwt_check(const struct jwt *jwt, const struct jwt_rules *rules,
                           uint64_t wall_ms)
 {
-    const struct scan_value *issuer = jwt_claim(jwt, SLICE("iss")),
-                            *from = jwt_claim(jwt, SLICE("nbf"));
+    const struct json_scan_value *issuer = jwt_claim(jwt, SLICE("iss")),
+                                 *from = jwt_claim(jwt, SLICE("nbf"));
     uint64_t expires_ms, from_ms = 0;
 
     if (issuer == NULL || !is_string(issuer, rules->issuer, jwt->arena))
@@ -375,21 +376,23 @@ enum jwt_result jwt_check(const struct jwt *jwt, const struct jwt_rules *rules,
     return JWT_OK;
 }
 
-struct slice jwt_text(const struct scan_value *value, char separator, struct arena *arena)
+struct slice jwt_text(const struct json_scan_value *value, char separator,
+                      struct arena *arena)
 {
-    struct scan_value item;
+    struct json_scan_value item;
     size_t size = 0;
 
-    if (value->type == SCAN_STRING)
-        return scan_string(value, arena);
-    if (value->type == SCAN_NUMBER || value->type == SCAN_TRUE || value->type == SCAN_FALSE)
+    if (value->type == JSON_SCAN_STRING)
+        return json_scan_string(value, arena);
+    if (value->type == JSON_SCAN_NUMBER || value->type == JSON_SCAN_TRUE ||
+        value->type == JSON_SCAN_FALSE)
         return value->text;
-    if (value->type != SCAN_ARRAY)
+    if (value->type != JSON_SCAN_ARRAY)
         return SLICE("");
     char *out = arena_alloc(arena, value->text.size + 1); /* each had quotes or a comma */
-    for (struct slice rest = value->text; out != NULL && scan_item(&rest, &item);) {
+    for (struct slice rest = value->text; out != NULL && json_scan_item(&rest, &item);) {
         struct slice text =
-            item.type == SCAN_ARRAY ? SLICE("") : jwt_text(&item, ',', arena);
+            item.type == JSON_SCAN_ARRAY ? SLICE("") : jwt_text(&item, ',', arena);
         if (text.data == NULL)
             return text;
         if (size > 0)
@@ -400,15 +403,16 @@ struct slice jwt_text(const struct scan_value *value, char separator, struct are
     return slice_of(out, out == NULL ? 0 : size);
 }
 
-bool jwt_says(const struct scan_value *value, struct slice text, struct arena *arena)
+bool jwt_claim_matches(const struct json_scan_value *value, struct slice text,
+                       struct arena *arena)
 {
-    struct scan_value item;
+    struct json_scan_value item;
 
-    if (value->type != SCAN_ARRAY)
-        return value->type != SCAN_OBJECT && value->type != SCAN_NULL &&
+    if (value->type != JSON_SCAN_ARRAY)
+        return value->type != JSON_SCAN_OBJECT && value->type != JSON_SCAN_NULL &&
                slice_equal(jwt_text(value, ',', arena), text);
-    for (struct slice rest = value->text; scan_item(&rest, &item);)
-        if (item.type != SCAN_ARRAY && jwt_says(&item, text, arena))
+    for (struct slice rest = value->text; json_scan_item(&rest, &item);)
+        if (item.type != JSON_SCAN_ARRAY && jwt_claim_matches(&item, text, arena))
             return true;
     return false;
 }

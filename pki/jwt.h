@@ -37,7 +37,7 @@ enum jwt_result {
 
 struct jwt_claim {
     struct slice name;
-    struct scan_value value;
+    struct json_scan_value value;
 };
 
 struct jwt {
@@ -76,12 +76,14 @@ enum jwt_result jwt_check(const struct jwt *jwt, const struct jwt_rules *rules,
 /* Returns the claim with this name, or else the nested claim with this dotted path
  * (`realm_access.roles`). Names may contain dots: at each level the longest one that leads
  * to a value wins. NULL: there is none. */
-const struct scan_value *jwt_claim(const struct jwt *jwt, struct slice name);
+const struct json_scan_value *jwt_claim(const struct jwt *jwt, struct slice name);
 /* Returns a claim as one string. A list's items are joined by `separator`, and a value
  * without a text form is empty. NULL data: out of memory. */
-struct slice jwt_text(const struct scan_value *value, char separator, struct arena *arena);
+struct slice jwt_text(const struct json_scan_value *value, char separator,
+                      struct arena *arena);
 /* Whether the claim equals `text`, or is a list that contains it. Numbers and booleans are
  * compared as written. */
-bool jwt_says(const struct scan_value *value, struct slice text, struct arena *arena);
+bool jwt_claim_matches(const struct json_scan_value *value, struct slice text,
+                       struct arena *arena);
 
 #endif

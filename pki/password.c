@@ -122,7 +122,7 @@ static bool bcrypt_fits(struct slice hash, struct slice password)
     return fits;
 }
 
-bool password_fits(struct slice hash, struct slice password)
+bool password_verify(struct slice hash, struct slice password)
 {
     const unsigned cost = password_bcrypt_cost(hash);
 

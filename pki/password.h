@@ -18,6 +18,6 @@ bool password_hash_is_valid(struct slice hash);
 /* Returns the cost of a bcrypt hash, which may exceed the maximum; 0 for any other text. */
 unsigned password_bcrypt_cost(struct slice hash);
 /* Verifies a password. Slow by design: never call it on an event loop. */
-bool password_fits(struct slice hash, struct slice password);
+bool password_verify(struct slice hash, struct slice password);
 
 #endif

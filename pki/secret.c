@@ -82,8 +82,8 @@ static enum result print(const struct label *label, struct slice blob, struct bu
                                       : error_set(err, GW_NO_MEMORY, "seal a secret");
 }
 
-enum result secret_give(const uint8_t *public_key, struct slice plain, struct buffer *out,
-                        struct error *err)
+enum result secret_seal_for_cluster(const uint8_t *public_key, struct slice plain,
+                                    struct buffer *out, struct error *err)
 {
     return secret_give_to(public_key, SLICE(""), plain, out, err);
 }

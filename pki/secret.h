@@ -27,8 +27,8 @@ struct secret_keys {
 void secret_keys_wipe(struct secret_keys *keys);
 
 /* Seals to the public key that the cluster's status shows, and appends the text. */
-enum result secret_give(const uint8_t *public_key, struct slice plain, struct buffer *out,
-                        struct error *err);
+enum result secret_seal_for_cluster(const uint8_t *public_key, struct slice plain,
+                                    struct buffer *out, struct error *err);
 /* The same for an operator; `owner` may be empty. */
 enum result secret_give_to(const uint8_t *public_key, struct slice owner,
                            struct slice plain, struct buffer *out, struct error *err);

@@ -15,8 +15,8 @@
  * short write as EIO, so the free space decides. An aborted transaction leaves nothing
  * behind. A failed flush, however, may have lost the last commit's meta page, which the
  * page cache still shows. The state is therefore not trusted again until a later commit has
- * been flushed completely (env_prove): its meta page refers to the whole state, and all
- * other pages were flushed before it. */
+ * been flushed completely (env_probe_write): its meta page refers to the whole state, and
+ * all other pages were flushed before it. */
 #include "store/env_internal.h"
 
 #include "store/env_verify.h"
@@ -91,9 +91,10 @@ static enum result open_mdb(struct env *env, struct error *err)
     if (rc == 0)
         rc = mdb_env_set_maxreaders(env->mdb, 256);
     if (rc == 0)
-        rc = mdb_env_open(
-            env->mdb, env->dir,
-            MDB_NOTLS | MDB_NOMETASYNC | (GW_PLANTED("no-sync") ? MDB_NOSYNC : 0u), 0600);
+        rc = mdb_env_open(env->mdb, env->dir,
+                          MDB_NOTLS | MDB_NOMETASYNC |
+                              (GW_INJECTED_BUG("no-sync") ? MDB_NOSYNC : 0u),
+                          0600);
     if (rc == 0) {
         env_claim_reader_table(env);
         rc = mdb_txn_begin(env->mdb, NULL, 0, &txn);
@@ -136,11 +137,11 @@ static enum result check_identity(struct env *env, const struct env_options *opt
     if (result != GW_OK)
         return error_set(err, result, "read '%s/data.mdb'", env->dir);
     result = txn_get(txn, ENV_META, SLICE("format"), &value);
-    if (result == GW_OK && (!slice_parse_u64(value, &format) || format > format_spoken))
+    if (result == GW_OK && (!slice_parse_u64(value, &format) || format > format_supported))
         error_set(err, result = GW_NEWER,
                   "'%s' was written in format %.*s, but this program supports formats up "
                   "to %llu; use the newer program",
-                  env->dir, SLICE_ARG(value), (unsigned long long)format_spoken);
+                  env->dir, SLICE_ARG(value), (unsigned long long)format_supported);
     bool is_new = result == GW_NOT_FOUND;
     if (is_new)
         result = GW_OK;
@@ -216,7 +217,7 @@ enum result env_open(const struct env_options *options, struct env **ret_env,
     if (env_path(path, sizeof path, options->dir, "clean") != 0)
         goto fail;
     if (bytes > 0 && !options->skip_walk && (!is_marked || bytes <= WALK_ALWAYS) &&
-        env_walk(options->dir, env->mapped_bytes, err) != GW_OK)
+        env_verify(options->dir, env->mapped_bytes, err) != GW_OK)
         goto fail;
     unlink(path);
     if (open_mdb(env, err) != GW_OK || check_identity(env, options, err) != GW_OK)
@@ -250,10 +251,11 @@ void env_close(struct env *env)
 
 enum result env_sync(struct env *env)
 {
-    return GW_PLANTED("no-sync") ? GW_OK : env_write_result(env, mdb_env_sync(env->mdb, 1));
+    return GW_INJECTED_BUG("no-sync") ? GW_OK
+                                      : env_write_result(env, mdb_env_sync(env->mdb, 1));
 }
 
-enum result env_prove(struct env *env)
+enum result env_probe_write(struct env *env)
 {
     struct txn *txn;
     enum result result = env_begin_write(env, &txn);

@@ -71,7 +71,7 @@ static inline enum result txn_end(struct txn *txn, enum result result)
 enum result env_sync(struct env *env);
 /* After GW_DISK_LOW, tests whether the disk accepts writes again. No other thread may be
  * writing. On success, everything that readers see is durable. */
-enum result env_prove(struct env *env);
+enum result env_probe_write(struct env *env);
 
 /* GW_OK, GW_NOT_FOUND, GW_DAMAGED (checksum), GW_IO. The value is borrowed
  * until the transaction ends or writes again. Keys are at most 500 bytes. */

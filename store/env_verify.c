@@ -389,7 +389,7 @@ static void child(const char *dir, const char *path, uint64_t map_bytes, int fd)
     _exit(is_sound ? 0 : 1);
 }
 
-enum result env_walk(const char *dir, uint64_t map_bytes, struct error *err)
+enum result env_verify(const char *dir, uint64_t map_bytes, struct error *err)
 {
     char path[4096], text[768] = "";
     size_t used = 0;

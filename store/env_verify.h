@@ -15,6 +15,6 @@ uint64_t env_checksum(enum env_table table, const void *key, size_t key_size,
 
 /* Forks a child that reads and verifies every reachable page. Modifies nothing. GW_DAMAGED
  * describes the damage and its location. */
-enum result env_walk(const char *dir, uint64_t map_bytes, struct error *err);
+enum result env_verify(const char *dir, uint64_t map_bytes, struct error *err);
 
 #endif

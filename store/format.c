@@ -59,7 +59,7 @@ enum result format_mark(struct txn *txn)
     return result == GW_OK ? mark(txn, format) : result;
 }
 
-const char *format_brings(uint64_t format)
+const char *format_description(uint64_t format)
 {
     static const char *const texts[] = {
         [1] = "the initial format",

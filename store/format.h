@@ -31,7 +31,7 @@
 
 /* The newest format that this program reads and writes. It is FORMAT_NEWEST, except in test
  * programs that act as the previous version (tests/lib/previous.c). */
-extern const uint64_t format_spoken;
+extern const uint64_t format_supported;
 
 /* The format is 1 if none is recorded. */
 enum result format_get(struct txn *txn, uint64_t *ret_format);
@@ -40,6 +40,6 @@ enum result format_put(struct txn *txn, uint64_t index, uint64_t format);
 /* Copies the recorded format to the directory's mark. Call it after installing a dump. */
 enum result format_mark(struct txn *txn);
 /* Describes what a format adds, for people. NULL for an unknown format. */
-const char *format_brings(uint64_t format);
+const char *format_description(uint64_t format);
 
 #endif

@@ -239,8 +239,8 @@ static enum result run_append(struct store *store, struct store_job *job)
 
 static enum result run_vote(struct store *store, const struct store_job *job)
 {
-    enum result result =
-        meta_vote_put(store->txn, job->term, GW_PLANTED("vote-forgotten") ? 0 : job->vote);
+    enum result result = meta_vote_put(store->txn, job->term,
+                                       GW_INJECTED_BUG("vote-forgotten") ? 0 : job->vote);
 
     return result == GW_OK ? meta_lost_put(store->txn, job->lost) : result;
 }
@@ -250,8 +250,8 @@ static enum result run_apply(struct store *store, struct store_job *job)
     enum result result;
     uint64_t digest;
 
-    job->answer = (struct store_answer){.result = GW_OK, .revision = store->revision};
-    if (job->index <= store->applied && !GW_PLANTED("applied-twice"))
+    job->answer = (struct store_apply_result){.result = GW_OK, .revision = store->revision};
+    if (job->index <= store->applied && !GW_INJECTED_BUG("applied-twice"))
         return GW_OK; /* already in the state, from a newer dump */
     result = store->options.apply(store->options.owner, store->txn, job->index, job->bytes,
                                   &job->answer);
@@ -347,10 +347,10 @@ static enum result run_install(struct store *store, struct store_job *job)
         label = recorded;
         label.conf = buffer_slice(&recorded_conf);
     }
-    if (GW_PLANTED("dump-without-conf") && result == GW_OK && recorded.conf.size > 0 &&
+    if (GW_INJECTED_BUG("dump-without-conf") && result == GW_OK && recorded.conf.size > 0 &&
         buffer_append_slice(&recorded_conf, recorded.conf))
         label.conf = buffer_slice(&recorded_conf);
-    if (GW_PLANTED("dump-without-sessions") && result == GW_OK)
+    if (GW_INJECTED_BUG("dump-without-sessions") && result == GW_OK)
         result = txn_clear(store->txn, ENV_SESSIONS);
     if (result == GW_OK)
         result = meta_label_put(store->txn, &label);
@@ -476,7 +476,7 @@ static enum result commit(struct store *store)
         list_move_all(&store->held, &store->batch);
         store->held_sequence = store->run_sequence;
         store->is_unsynced = true;
-        if (GW_PLANTED("early-durable"))
+        if (GW_INJECTED_BUG("early-durable"))
             release_held(store);
     } else {
         complete(store, &store->batch);

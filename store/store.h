@@ -54,7 +54,7 @@ struct store_position {
 };
 
 /* The result of applying an entry. It is deterministic: the same on every node. */
-struct store_answer {
+struct store_apply_result {
     enum result result;
     uint64_t revision;  /* after this entry */
     bool configuration; /* the entry advanced the revision */
@@ -78,17 +78,18 @@ struct store_job {
     struct staging_piece piece; /* STAGE (but for its bytes), INSTALL: the id */
     uint64_t rest_bytes;    /* STAGE: remaining bytes of the dump, including this piece */
     struct staging staging; /* STAGE, out: the staging state */
-    enum staging_outcome outcome; /* STAGE, out */
-    struct store_answer answer;   /* APPLY, out */
-    enum result result;           /* out: GW_OK, or an error that halted the store */
-    void *owner;                  /* for the submitter's use */
+    enum staging_outcome outcome;     /* STAGE, out */
+    struct store_apply_result answer; /* APPLY, out */
+    enum result result;               /* out: GW_OK, or an error that halted the store */
+    void *owner;                      /* for the submitter's use */
 };
 
 /* Applies one committed command in the open write transaction and fills its result, whose
  * detail is empty or from malloc. A rejected command is not a failure: any return value
  * other than GW_OK is a disk error and halts the store. */
 typedef enum result (*store_apply_fn)(void *owner, struct txn *txn, uint64_t index,
-                                      struct slice entry, struct store_answer *answer);
+                                      struct slice entry,
+                                      struct store_apply_result *answer);
 
 struct store_options {
     struct env *env; /* borrowed */
@@ -138,7 +139,8 @@ bool store_digest_at(struct store *store, uint64_t index, uint64_t *ret_digest);
 /* An I/O error happened: nothing more is written, jobs complete with GW_HALTED. */
 bool store_is_halted(const struct store *store);
 /* Why the store halted, or GW_OK if it has not. After GW_DISK_LOW, a new store on the same
- * environment can continue once there is space (env_prove). Other errors are permanent. */
+ * environment can continue once there is space (env_probe_write). Other errors are
+ * permanent. */
 enum result store_halt_cause(const struct store *store);
 
 /* The state loaded at start-up: term, vote, label (from max(snapshot, applied)) and log. */

@@ -35,7 +35,7 @@ static int run_admins_list(struct invocation *invocation)
     static const char *const headings[] = {"NAME",         "ROLE",    "TOKENS", "EXPIRES",
                                            "CERTIFICATES", "SOURCES", "KINDS"};
     struct output_table table;
-    struct answer response;
+    struct admin_reply response;
     int exit_code = client_list(invocation, KIND_ADMIN, &response);
 
     if (exit_code != EXIT_OK)
@@ -59,18 +59,18 @@ static int run_admins_list(struct invocation *invocation)
         }
         output_table_print(&table);
     }
-    answer_free(&response);
+    admin_reply_free(&response);
     return EXIT_OK;
 }
 
 /* ---- create, rotate, revoke ---- */
 
-static void write_tokens(struct emit *emit, const struct credential *credential)
+static void write_tokens(struct json_writer *writer, const struct credential *credential)
 {
-    emit_key(emit, "tokens");
-    emit_array(emit);
-    credential_emit(emit, credential);
-    emit_array_end(emit);
+    json_write_key(writer, "tokens");
+    json_write_array(writer);
+    credential_emit(writer, credential);
+    json_write_array_end(writer);
 }
 
 /* Prints the token, or with --out writes a file for `context import`. */
@@ -130,7 +130,7 @@ static int run_admins_create(struct invocation *invocation)
     const char *name = invocation->arguments[0], *role = option_value(invocation, "--role");
     struct credential credential;
     struct buffer spec;
-    struct emit emit;
+    struct json_writer writer;
     uint64_t ttl_ms;
     int exit_code = EXIT_OK;
 
@@ -142,12 +142,12 @@ static int run_admins_create(struct invocation *invocation)
         return exit_code;
     credential_generate(&credential, ADMIN_TOKEN_PREFIX, ttl_ms);
     buffer_init(&spec, 0);
-    emit_init(&emit, &spec, false);
-    emit_object(&emit);
-    emit_key(&emit, "role");
-    emit_cstring(&emit, role);
-    write_tokens(&emit, &credential);
-    emit_object_end(&emit);
+    json_writer_init(&writer, &spec, false);
+    json_write_object(&writer);
+    json_write_key(&writer, "role");
+    json_write_cstring(&writer, role);
+    write_tokens(&writer, &credential);
+    json_write_object_end(&writer);
     exit_code = credential_create(invocation, KIND_ADMIN, name, buffer_slice(&spec), true);
     if (exit_code == EXIT_OK)
         exit_code = output_token(invocation, name, &credential);
@@ -160,9 +160,9 @@ static int run_admins_rotate(struct invocation *invocation)
 {
     const char *name = invocation->arguments[0];
     struct credential credential;
-    struct answer before;
+    struct admin_reply before;
     struct buffer spec;
-    struct emit emit;
+    struct json_writer writer;
     uint64_t ttl_ms;
     int exit_code = EXIT_OK;
 
@@ -174,16 +174,16 @@ static int run_admins_rotate(struct invocation *invocation)
         return exit_code;
     credential_generate(&credential, ADMIN_TOKEN_PREFIX, ttl_ms);
     buffer_init(&spec, 0);
-    emit_init(&emit, &spec, false);
-    emit_object(&emit);
-    write_tokens(&emit, &credential);
-    emit_object_end(&emit);
+    json_writer_init(&writer, &spec, false);
+    json_write_object(&writer);
+    write_tokens(&writer, &credential);
+    json_write_object_end(&writer);
     exit_code =
         credential_patch(invocation, KIND_ADMIN, name, &before, buffer_slice(&spec));
     if (exit_code == EXIT_OK)
         exit_code = output_token(invocation, name, &credential);
     buffer_deinit(&spec);
-    answer_free(&before);
+    admin_reply_free(&before);
     credential_wipe(&credential);
     return exit_code;
 }
@@ -193,7 +193,7 @@ static int run_admins_rotate(struct invocation *invocation)
 static int run_admins_revoke(struct invocation *invocation)
 {
     const char *name = invocation->arguments[0];
-    struct answer before;
+    struct admin_reply before;
     int exit_code;
 
     if (strcmp(name, IDENTITY_FOUNDER) == 0) {
@@ -205,7 +205,7 @@ static int run_admins_revoke(struct invocation *invocation)
             return exit_code;
         exit_code = credential_patch(invocation, KIND_ADMIN, name, &before,
                                      SLICE("{\"tokens\":null,\"certificates\":null}"));
-        answer_free(&before);
+        admin_reply_free(&before);
     }
     if (exit_code == EXIT_OK && !invocation->quiet)
         printf("admin/%s has no valid credentials any more\n", name);

@@ -123,7 +123,7 @@ static void inspect(const struct value *item, uint64_t within_ms,
 }
 
 struct name_sink {
-    struct emit *emit;
+    struct json_writer *writer;
     struct buffer *text;
 };
 
@@ -131,8 +131,8 @@ static void add_name(void *owner, struct slice name)
 {
     struct name_sink *name_sink = owner;
 
-    if (name_sink->emit != NULL)
-        emit_string(name_sink->emit, name);
+    if (name_sink->writer != NULL)
+        json_write_string(name_sink->writer, name);
     if (name_sink->text != NULL)
         buffer_printf(name_sink->text, "%s%.*s", name_sink->text->size > 0 ? "," : "",
                       SLICE_ARG(name));
@@ -151,40 +151,41 @@ static void collect_hosts(const struct certificate_info *certificate_info,
         certificate_each_name(certificate_info->chain.items[0], add_name, name_sink);
 }
 
-static void emit_instant(struct emit *emit, const char *key, uint64_t ms)
+static void emit_instant(struct json_writer *writer, const char *key, uint64_t ms)
 {
     char text[TIME_TEXT_SIZE];
 
-    emit_key(emit, key);
+    json_write_key(writer, key);
     if (ms == 0) {
-        emit_null(emit);
+        json_write_null(writer);
         return;
     }
     time_format(ms, text);
-    emit_cstring(emit, text);
+    json_write_cstring(writer, text);
 }
 
-static void emit_content(struct emit *emit, const char *key, const struct value *content)
+static void emit_content(struct json_writer *writer, const char *key,
+                         const struct value *content)
 {
     struct slice sealed = value_text(content, "sealed");
 
-    emit_key(emit, key);
+    json_write_key(writer, key);
     if (content == NULL) {
-        emit_null(emit);
+        json_write_null(writer);
         return;
     }
-    emit_object(emit);
-    emit_key(emit, "form");
-    emit_cstring(emit, form_of(content));
-    emit_key(emit, "fingerprint");
+    json_write_object(writer);
+    json_write_key(writer, "form");
+    json_write_cstring(writer, form_of(content));
+    json_write_key(writer, "fingerprint");
     if (secret_is_stored(sealed))
-        emit_string(emit, slice_sub(sealed, 0, SECRET_FINGERPRINT_SIZE - 1));
+        json_write_string(writer, slice_sub(sealed, 0, SECRET_FINGERPRINT_SIZE - 1));
     else
-        emit_null(emit);
-    emit_object_end(emit);
+        json_write_null(writer);
+    json_write_object_end(writer);
 }
 
-static void emit_one(struct emit *emit, const struct value *item,
+static void emit_one(struct json_writer *writer, const struct value *item,
                      const struct certificate_info *certificate_info)
 {
     const struct value *metadata = value_get(item, "metadata");
@@ -193,32 +194,32 @@ static void emit_one(struct emit *emit, const struct value *item,
     chain_fingerprint(&certificate_info->chain, fingerprint);
     if (certificate_info->chain.count > 0)
         certificate_issuer_name(certificate_info->chain.items[0], issuer, sizeof issuer);
-    emit_object(emit);
-    emit_key(emit, "name");
-    emit_string(emit, value_text(metadata, "name"));
-    emit_key(emit, "status");
-    emit_cstring(emit, certificate_info->status);
-    emit_key(emit, "hosts");
-    emit_array(emit);
-    collect_hosts(certificate_info, &(struct name_sink){.emit = emit});
-    emit_array_end(emit);
-    emit_instant(emit, "notBefore", certificate_info->from_ms);
-    emit_instant(emit, "notAfter", certificate_info->until_ms);
-    emit_key(emit, "daysLeft");
+    json_write_object(writer);
+    json_write_key(writer, "name");
+    json_write_string(writer, value_text(metadata, "name"));
+    json_write_key(writer, "status");
+    json_write_cstring(writer, certificate_info->status);
+    json_write_key(writer, "hosts");
+    json_write_array(writer);
+    collect_hosts(certificate_info, &(struct name_sink){.writer = writer});
+    json_write_array_end(writer);
+    emit_instant(writer, "notBefore", certificate_info->from_ms);
+    emit_instant(writer, "notAfter", certificate_info->until_ms);
+    json_write_key(writer, "daysLeft");
     if (certificate_info->chain.count > 0)
-        emit_i64(emit, certificate_info->days_left);
+        json_write_i64(writer, certificate_info->days_left);
     else
-        emit_null(emit);
-    emit_key(emit, "issuer");
-    emit_cstring(emit, issuer);
-    emit_key(emit, "fingerprint");
-    emit_cstring(emit, fingerprint);
-    emit_content(emit, "chain", value_get(certificate_info->spec, "chain"));
-    emit_content(emit, "key", value_get(certificate_info->spec, "key"));
-    emit_content(emit, "ocsp", value_get(certificate_info->spec, "ocsp"));
-    emit_key(emit, "updatedAt");
-    emit_string(emit, value_text(metadata, "updatedAt"));
-    emit_object_end(emit);
+        json_write_null(writer);
+    json_write_key(writer, "issuer");
+    json_write_cstring(writer, issuer);
+    json_write_key(writer, "fingerprint");
+    json_write_cstring(writer, fingerprint);
+    emit_content(writer, "chain", value_get(certificate_info->spec, "chain"));
+    emit_content(writer, "key", value_get(certificate_info->spec, "key"));
+    emit_content(writer, "ocsp", value_get(certificate_info->spec, "ocsp"));
+    json_write_key(writer, "updatedAt");
+    json_write_string(writer, value_text(metadata, "updatedAt"));
+    json_write_object_end(writer);
 }
 
 static void add_row(struct output_table *table, const struct value *item,
@@ -260,20 +261,20 @@ static size_t print_list(const struct invocation *invocation, const struct value
     struct buffer json;
     struct arena arena;
     struct error err;
-    struct emit emit;
+    struct json_writer writer;
     size_t due = 0, rows = 0;
 
     arena_init(&arena, 0, 0);
     buffer_init(&json, 0);
     output_table_init(&table, headings, 6);
-    emit_init(&emit, &json, false);
-    emit_object(&emit);
-    emit_key(&emit, "revision");
-    emit_string(&emit, value_text(root, "revision"));
-    emit_key(&emit, "stale");
-    emit_bool(&emit, slice_equal(value_text(root, "stale"), SLICE("true")));
-    emit_key(&emit, "items");
-    emit_array(&emit);
+    json_writer_init(&writer, &json, false);
+    json_write_object(&writer);
+    json_write_key(&writer, "revision");
+    json_write_string(&writer, value_text(root, "revision"));
+    json_write_key(&writer, "stale");
+    json_write_bool(&writer, slice_equal(value_text(root, "stale"), SLICE("true")));
+    json_write_key(&writer, "items");
+    json_write_array(&writer);
     for (const struct value *item = items == NULL ? NULL : items->first; item != NULL;
          item = item->next) {
         struct certificate_info certificate_info;
@@ -283,7 +284,7 @@ static size_t print_list(const struct invocation *invocation, const struct value
         due += is_due;
         if (is_due || !is_check) {
             rows++;
-            emit_one(&emit, item, &certificate_info);
+            emit_one(&writer, item, &certificate_info);
             add_row(&table, item, &certificate_info);
             if (invocation->output == OUTPUT_NAME)
                 printf("certificate/%.*s\n",
@@ -291,8 +292,8 @@ static size_t print_list(const struct invocation *invocation, const struct value
         }
         chain_deinit(&certificate_info.chain);
     }
-    emit_array_end(&emit);
-    emit_object_end(&emit);
+    json_write_array_end(&writer);
+    json_write_object_end(&writer);
     const struct value *tree = json_read(&arena, buffer_slice(&json), &err);
     bool is_printed = invocation->output == OUTPUT_NAME ||
                       (tree != NULL && output_tree(invocation, tree));
@@ -307,13 +308,13 @@ static size_t print_list(const struct invocation *invocation, const struct value
 
 static int list(struct invocation *invocation, uint64_t within_ms, bool is_check)
 {
-    struct answer response;
+    struct admin_reply response;
     int exit_code = client_list(invocation, KIND_CERTIFICATE, &response);
 
     if (exit_code != EXIT_OK)
         return exit_code;
     size_t due = print_list(invocation, response.root, within_ms, is_check);
-    answer_free(&response);
+    admin_reply_free(&response);
     if (!is_check)
         return EXIT_OK;
     if (due == 0 && !invocation->quiet && invocation->output == OUTPUT_TABLE)
@@ -344,40 +345,40 @@ static int run_certificates_check(struct invocation *invocation)
 /* --- set ------------------------------------------------------------------ */
 
 /* In a merge patch, the other forms are set to null so that only the new one remains. */
-static void emit_form(struct emit *emit, const char *key, const char *form,
+static void emit_form(struct json_writer *writer, const char *key, const char *form,
                       struct slice text, bool is_merge)
 {
     static const char *const forms[] = {"sealed", "nodeFile", "inline", NULL};
 
-    emit_key(emit, key);
-    emit_object(emit);
+    json_write_key(writer, key);
+    json_write_object(writer);
     for (size_t i = 0; forms[i] != NULL; i++) {
         bool is_form = strcmp(forms[i], form) == 0;
         if (!is_form && !is_merge)
             continue;
-        emit_key(emit, forms[i]);
+        json_write_key(writer, forms[i]);
         if (is_form)
-            emit_string(emit, text);
+            json_write_string(writer, text);
         else
-            emit_null(emit);
+            json_write_null(writer);
     }
-    emit_object_end(emit);
+    json_write_object_end(writer);
 }
 
-static void write_spec(struct emit *emit, struct slice chain, struct slice sealed,
+static void write_spec(struct json_writer *writer, struct slice chain, struct slice sealed,
                        bool is_merge)
 {
-    emit_key(emit, "spec");
-    emit_object(emit);
-    emit_form(emit, "chain", "inline", chain, is_merge);
-    emit_form(emit, "key", "sealed", sealed, is_merge);
+    json_write_key(writer, "spec");
+    json_write_object(writer);
+    emit_form(writer, "chain", "inline", chain, is_merge);
+    emit_form(writer, "key", "sealed", sealed, is_merge);
     if (is_merge) { /* drop the old certificate's OCSP staple */
-        emit_key(emit, "ocsp");
-        emit_null(emit);
-        emit_key(emit, "internal");
-        emit_null(emit);
+        json_write_key(writer, "ocsp");
+        json_write_null(writer);
+        json_write_key(writer, "internal");
+        json_write_null(writer);
     }
-    emit_object_end(emit);
+    json_write_object_end(writer);
 }
 
 /* Detects a key that does not match the chain before anything is sent. */
@@ -416,17 +417,17 @@ static int send_pair(struct invocation *invocation, const char *name, struct sli
                      struct slice sealed)
 {
     char path[256];
-    struct answer response;
+    struct admin_reply response;
     struct submission submission;
-    struct emit emit;
+    struct json_writer writer;
     int exit_code;
 
     snprintf(path, sizeof path, "/v1/resources/certificate/%.200s", name);
     submit_init(&submission, invocation, "PATCH", slice_from_string(path));
-    emit_init(&emit, &submission.body, false);
-    emit_object(&emit);
-    write_spec(&emit, chain, sealed, true);
-    emit_object_end(&emit);
+    json_writer_init(&writer, &submission.body, false);
+    json_write_object(&writer);
+    write_spec(&writer, chain, sealed, true);
+    json_write_object_end(&writer);
     if (submit_send(&submission, &response, &exit_code) != GW_OK) {
         submit_deinit(&submission);
         return exit_code;
@@ -437,17 +438,17 @@ static int send_pair(struct invocation *invocation, const char *name, struct sli
         return exit_code;
     }
     submit_deinit(&submission);
-    answer_free(&response);
+    admin_reply_free(&response);
     submit_init(&submission, invocation, "POST", SLICE("/v1/apply"));
-    emit_init(&emit, &submission.body, false);
-    emit_object(&emit);
-    emit_key(&emit, "objects");
-    emit_array(&emit);
-    submit_emit_object(&emit, KIND_CERTIFICATE, name);
-    write_spec(&emit, chain, sealed, false);
-    emit_object_end(&emit);
-    emit_array_end(&emit);
-    emit_object_end(&emit);
+    json_writer_init(&writer, &submission.body, false);
+    json_write_object(&writer);
+    json_write_key(&writer, "objects");
+    json_write_array(&writer);
+    submit_emit_object(&writer, KIND_CERTIFICATE, name);
+    write_spec(&writer, chain, sealed, false);
+    json_write_object_end(&writer);
+    json_write_array_end(&writer);
+    json_write_object_end(&writer);
     exit_code = submit_run(&submission);
     submit_deinit(&submission);
     return exit_code;
@@ -479,7 +480,7 @@ static int run_certificates_set(struct invocation *invocation)
         exit_code = fail_error(&err, NULL);
     else if (files_seal_key(invocation, &target, &exit_code))
         exit_code =
-            secret_give(target.key, buffer_slice(&key), &sealed, &err) == GW_OK
+            secret_seal_for_cluster(target.key, buffer_slice(&key), &sealed, &err) == GW_OK
                 ? send_pair(invocation, name, buffer_slice(&chain), buffer_slice(&sealed))
                 : fail_error(&err, NULL);
     buffer_wipe(&key);

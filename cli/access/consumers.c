@@ -27,7 +27,7 @@ static int run_consumers_list(struct invocation *invocation)
 {
     static const char *const headings[] = {"NAME", "STATE", "GROUPS", "KEYS"};
     struct output_table table;
-    struct answer response;
+    struct admin_reply response;
     struct buffer text;
     int exit_code = client_list(invocation, KIND_CONSUMER, &response);
 
@@ -53,7 +53,7 @@ static int run_consumers_list(struct invocation *invocation)
         output_table_print(&table);
         buffer_deinit(&text);
     }
-    answer_free(&response);
+    admin_reply_free(&response);
     return EXIT_OK;
 }
 
@@ -64,17 +64,17 @@ static int run_consumers_create(struct invocation *invocation)
     const char *name = invocation->arguments[0];
     struct credential credential;
     struct buffer spec;
-    struct emit emit;
+    struct json_writer writer;
 
     credential_generate(&credential, KEY_PREFIX, 0);
     buffer_init(&spec, 0);
-    emit_init(&emit, &spec, false);
-    emit_object(&emit);
-    emit_key(&emit, "apiKeys");
-    emit_array(&emit);
-    credential_emit(&emit, &credential);
-    emit_array_end(&emit);
-    emit_object_end(&emit);
+    json_writer_init(&writer, &spec, false);
+    json_write_object(&writer);
+    json_write_key(&writer, "apiKeys");
+    json_write_array(&writer);
+    credential_emit(&writer, &credential);
+    json_write_array_end(&writer);
+    json_write_object_end(&writer);
     int exit_code =
         credential_create(invocation, KIND_CONSUMER, name, buffer_slice(&spec), true);
     if (exit_code == EXIT_OK)
@@ -85,23 +85,24 @@ static int run_consumers_create(struct invocation *invocation)
 }
 
 /* Emits the key with an expiry no later than `until`. */
-static void emit_until(struct emit *emit, const struct value *key, const char *until)
+static void emit_until(struct json_writer *writer, const struct value *key,
+                       const char *until)
 {
     struct slice expires = value_text(key, "expires");
     uint64_t own_ms, until_ms;
     bool is_sooner = expires.size > 0 && time_parse(expires, &own_ms) &&
                      time_parse(slice_from_string(until), &until_ms) && own_ms < until_ms;
 
-    emit_object(emit);
+    json_write_object(writer);
     for (const struct value *field = key->first; field != NULL; field = field->next) {
         if (slice_equal(field->key, SLICE("expires")))
             continue;
-        emit_key_slice(emit, field->key);
-        emit_string(emit, field->text);
+        json_write_key_slice(writer, field->key);
+        json_write_string(writer, field->text);
     }
-    emit_key(emit, "expires");
-    emit_string(emit, is_sooner ? expires : slice_from_string(until));
-    emit_object_end(emit);
+    json_write_key(writer, "expires");
+    json_write_string(writer, is_sooner ? expires : slice_from_string(until));
+    json_write_object_end(writer);
 }
 
 static bool is_expired(const struct value *key)
@@ -116,9 +117,9 @@ static int run_consumers_rotate(struct invocation *invocation)
     const char *name = invocation->arguments[0];
     char until[TIME_TEXT_SIZE];
     struct credential credential;
-    struct answer before;
+    struct admin_reply before;
     struct buffer spec;
-    struct emit emit;
+    struct json_writer writer;
     uint64_t overlap_ms;
     int exit_code = EXIT_OK;
 
@@ -130,18 +131,18 @@ static int run_consumers_rotate(struct invocation *invocation)
     time_format(time_wall_ms() + overlap_ms, until);
     credential_generate(&credential, KEY_PREFIX, 0);
     buffer_init(&spec, 0);
-    emit_init(&emit, &spec, false);
-    emit_object(&emit);
-    emit_key(&emit, "apiKeys");
-    emit_array(&emit);
-    credential_emit(&emit, &credential);
+    json_writer_init(&writer, &spec, false);
+    json_write_object(&writer);
+    json_write_key(&writer, "apiKeys");
+    json_write_array(&writer);
+    credential_emit(&writer, &credential);
     const struct value *keys = value_get(value_get(before.root, "spec"), "apiKeys");
     for (const struct value *key = keys != NULL ? keys->first : NULL; key != NULL;
          key = key->next)
         if (overlap_ms > 0 && !is_expired(key))
-            emit_until(&emit, key, until);
-    emit_array_end(&emit);
-    emit_object_end(&emit);
+            emit_until(&writer, key, until);
+    json_write_array_end(&writer);
+    json_write_object_end(&writer);
     exit_code =
         credential_patch(invocation, KIND_CONSUMER, name, &before, buffer_slice(&spec));
     if (exit_code == EXIT_OK)
@@ -149,7 +150,7 @@ static int run_consumers_rotate(struct invocation *invocation)
     if (exit_code == EXIT_OK && !invocation->quiet && keys != NULL && keys->count > 0)
         fprintf(stderr, "the other keys are valid until %s\n", until);
     buffer_deinit(&spec);
-    answer_free(&before);
+    admin_reply_free(&before);
     credential_wipe(&credential);
     return exit_code;
 }
@@ -158,29 +159,29 @@ static int run_consumers_revoke(struct invocation *invocation)
 {
     const char *name = invocation->arguments[0];
     const struct slice id = slice_from_string(invocation->arguments[1]);
-    struct answer before;
+    struct admin_reply before;
     struct buffer spec;
-    struct emit emit;
+    struct json_writer writer;
     bool exists = false;
     int exit_code = credential_get(invocation, KIND_CONSUMER, name, &before);
 
     if (exit_code != EXIT_OK)
         return exit_code;
     buffer_init(&spec, 0);
-    emit_init(&emit, &spec, false);
-    emit_object(&emit);
-    emit_key(&emit, "apiKeys");
-    emit_array(&emit);
+    json_writer_init(&writer, &spec, false);
+    json_write_object(&writer);
+    json_write_key(&writer, "apiKeys");
+    json_write_array(&writer);
     const struct value *keys = value_get(value_get(before.root, "spec"), "apiKeys");
     for (const struct value *key = keys != NULL ? keys->first : NULL; key != NULL;
          key = key->next) {
         if (slice_equal(value_text(key, "id"), id))
             exists = true;
         else
-            value_emit(&emit, key);
+            value_emit(&writer, key);
     }
-    emit_array_end(&emit);
-    emit_object_end(&emit);
+    json_write_array_end(&writer);
+    json_write_object_end(&writer);
     exit_code = exists ? credential_patch(invocation, KIND_CONSUMER, name, &before,
                                           buffer_slice(&spec))
                        : fail(GW_NOT_FOUND, "gwctl consumers list",
@@ -188,7 +189,7 @@ static int run_consumers_revoke(struct invocation *invocation)
     if (exit_code == EXIT_OK && !invocation->quiet)
         printf("key %.*s of %s revoked\n", SLICE_ARG(id), name);
     buffer_deinit(&spec);
-    answer_free(&before);
+    admin_reply_free(&before);
     return exit_code;
 }
 
@@ -197,7 +198,7 @@ static int run_consumers_revoke(struct invocation *invocation)
 static int set_disabled(struct invocation *invocation, bool is_disabled)
 {
     const char *name = invocation->arguments[0];
-    struct answer before;
+    struct admin_reply before;
     int exit_code = credential_get(invocation, KIND_CONSUMER, name, &before);
 
     if (exit_code != EXIT_OK)
@@ -207,7 +208,7 @@ static int set_disabled(struct invocation *invocation, bool is_disabled)
                                              : SLICE("{\"disabled\":null}"));
     if (exit_code == EXIT_OK && !invocation->quiet)
         printf("consumer/%s %s\n", name, is_disabled ? "disabled" : "enabled");
-    answer_free(&before);
+    admin_reply_free(&before);
     return exit_code;
 }
 

@@ -17,7 +17,7 @@ static int run_jwks_list(struct invocation *invocation)
 {
     static const char *const headings[] = {"NAME", "STATE", "FETCHED", "KEYS", "ISSUER"};
     struct output_table table;
-    struct answer response;
+    struct admin_reply response;
     struct buffer ids;
     int exit_code = client_get(invocation, SLICE("/v1/jwks"), &response);
 
@@ -45,14 +45,14 @@ static int run_jwks_list(struct invocation *invocation)
         output_table_print(&table);
         buffer_deinit(&ids);
     }
-    answer_free(&response);
+    admin_reply_free(&response);
     return EXIT_OK;
 }
 
 static int run_jwks_refresh(struct invocation *invocation)
 {
     struct buffer target;
-    struct answer response;
+    struct admin_reply response;
 
     buffer_init(&target, 1024);
     buffer_append_slice(&target, SLICE("/v1/jwks/"));
@@ -64,7 +64,7 @@ static int run_jwks_refresh(struct invocation *invocation)
         return exit_code;
     if (!invocation->quiet)
         printf("the keys of %s are being fetched\n", invocation->arguments[0]);
-    answer_free(&response);
+    admin_reply_free(&response);
     return EXIT_OK;
 }
 

@@ -13,7 +13,8 @@
 /* A node that lags by this many entries still counts as caught up, as in the roster. */
 #define LAG_READY 250
 
-static void print_stale(const struct invocation *invocation, const struct answer *response)
+static void print_stale(const struct invocation *invocation,
+                        const struct admin_reply *response)
 {
     if (invocation->output != OUTPUT_JSON && invocation->output != OUTPUT_YAML)
         response_print_age(response, stdout);
@@ -68,7 +69,7 @@ static void print_members(const struct invocation *invocation, const struct valu
 
 /* The response body has no field for quarantined nodes, so they are reported on stderr. */
 static void print_quarantined(const struct invocation *invocation,
-                              const struct answer *response)
+                              const struct admin_reply *response)
 {
     if (response->quarantined[0] != '\0' && !invocation->quiet)
         fprintf(stderr,
@@ -84,7 +85,7 @@ static int exit_of_health(const struct value *root)
 
 static int run_cluster_status(struct invocation *invocation)
 {
-    struct answer response;
+    struct admin_reply response;
     int exit_code = client_get(invocation, SLICE("/v1/cluster/status"), &response);
 
     if (exit_code != EXIT_OK)
@@ -110,7 +111,7 @@ static int run_cluster_status(struct invocation *invocation)
             findings_print(stdout, findings, false);
         }
     }
-    answer_free(&response);
+    admin_reply_free(&response);
     return exit_code;
 }
 
@@ -123,7 +124,7 @@ static bool is_alive(const struct value *member)
 
 static int run_cluster_members(struct invocation *invocation)
 {
-    struct answer response;
+    struct admin_reply response;
     int exit_code = client_get(invocation, SLICE("/v1/cluster/members"), &response);
 
     if (exit_code != EXIT_OK)
@@ -143,13 +144,13 @@ static int run_cluster_members(struct invocation *invocation)
         print_stale(invocation, &response);
         print_members(invocation, members);
     }
-    answer_free(&response);
+    admin_reply_free(&response);
     return exit_code;
 }
 
 static int run_cluster_leader(struct invocation *invocation)
 {
-    struct answer response;
+    struct admin_reply response;
     int exit_code = client_get(invocation, SLICE("/v1/cluster/leader"), &response);
 
     if (exit_code != EXIT_OK)
@@ -159,7 +160,7 @@ static int run_cluster_leader(struct invocation *invocation)
         printf("%.*s\n", SLICE_ARG(name));
     if (name.size == 0)
         exit_code = fail(GW_NO_QUORUM, "gwctl cluster status", "no leader");
-    answer_free(&response);
+    admin_reply_free(&response);
     return exit_code;
 }
 
@@ -221,9 +222,10 @@ static int run_cluster_wait(struct invocation *invocation)
     if (exit_code != EXIT_OK)
         return exit_code;
     for (;;) {
-        struct call request = {.method = "GET", .target = SLICE("/v1/cluster/status")};
+        struct admin_request request = {.method = "GET",
+                                        .target = SLICE("/v1/cluster/status")};
         struct error err = ERROR_NONE;
-        struct answer response;
+        struct admin_reply response;
         if (client_request(client, &request, &response, &err) == GW_OK) {
             was_reached = was_reached || response.status == 200;
             bool is_done =
@@ -232,13 +234,13 @@ static int run_cluster_wait(struct invocation *invocation)
             if (response.status == 401 ||
                 response.status == 403) { /* waiting would not help */
                 exit_code = response_fail(invocation, &response);
-                answer_free(&response);
+                admin_reply_free(&response);
                 break;
             }
             if (is_done && !output_tree(invocation, response.root) && !invocation->quiet)
                 printf("ready at revision %.*s\n",
                        SLICE_ARG(value_text(response.root, "revision")));
-            answer_free(&response);
+            admin_reply_free(&response);
             if (is_done)
                 break;
         } else {
@@ -283,23 +285,23 @@ static int run_token_create(struct invocation *invocation)
                *ttl = option_value(invocation, "--ttl");
     const char *uses = option_value(invocation, "--uses");
     struct buffer body;
-    struct answer response;
-    struct emit emit;
+    struct admin_reply response;
+    struct json_writer writer;
     uint64_t count = 1;
 
     if (uses != NULL && (!slice_parse_u64(slice_from_string(uses), &count) || count == 0))
         return fail(GW_USAGE, "gwctl cluster token create --uses 3",
                     "invalid --uses '%s': expected a positive number", uses);
     buffer_init(&body, 4096);
-    emit_init(&emit, &body, false);
-    emit_object(&emit);
-    emit_key(&emit, "role");
-    emit_cstring(&emit, role != NULL ? role : "auto");
-    emit_key(&emit, "ttl");
-    emit_cstring(&emit, ttl != NULL ? ttl : "1h");
-    emit_key(&emit, "uses");
-    emit_u64(&emit, count);
-    emit_object_end(&emit);
+    json_writer_init(&writer, &body, false);
+    json_write_object(&writer);
+    json_write_key(&writer, "role");
+    json_write_cstring(&writer, role != NULL ? role : "auto");
+    json_write_key(&writer, "ttl");
+    json_write_cstring(&writer, ttl != NULL ? ttl : "1h");
+    json_write_key(&writer, "uses");
+    json_write_u64(&writer, count);
+    json_write_object_end(&writer);
     int exit_code = client_post(invocation, SLICE("/v1/cluster/tokens"),
                                 buffer_slice(&body), &response);
     buffer_deinit(&body);
@@ -309,7 +311,7 @@ static int run_token_create(struct invocation *invocation)
         printf("%.*s\n", SLICE_ARG(value_text(response.root, "token")));
     if (!invocation->quiet && invocation->output != OUTPUT_JSON)
         warn_if_loopback(value_text(response.root, "token"));
-    answer_free(&response);
+    admin_reply_free(&response);
     return EXIT_OK;
 }
 
@@ -317,7 +319,7 @@ static int run_token_list(struct invocation *invocation)
 {
     static const char *const headings[] = {"ID", "ROLE", "USES-LEFT", "EXPIRES"};
     struct output_table table;
-    struct answer response;
+    struct admin_reply response;
     int exit_code = client_get(invocation, SLICE("/v1/cluster/tokens"), &response);
 
     if (exit_code != EXIT_OK)
@@ -334,7 +336,7 @@ static int run_token_list(struct invocation *invocation)
         }
         output_table_print(&table);
     }
-    answer_free(&response);
+    admin_reply_free(&response);
     return EXIT_OK;
 }
 
@@ -373,17 +375,17 @@ static bool is_ready_here(const struct value *root, const char *name, char why[2
 static bool is_drained(struct client *client, const char *name, char why[256])
 {
     struct error err = ERROR_NONE;
-    struct answer response;
+    struct admin_reply response;
     struct buffer target;
     bool is_drained_now = false;
 
     buffer_init(&target, 0);
     target_at_node(&target, "/v1/drain", name);
-    const struct call request = {.method = "GET", .target = buffer_slice(&target)};
+    const struct admin_request request = {.method = "GET", .target = buffer_slice(&target)};
     if (client_request(client, &request, &response, &err) == GW_OK) {
         is_drained_now = response.status == 200 &&
                          !slice_equal(value_text(response.root, "state"), SLICE("active"));
-        answer_free(&response);
+        admin_reply_free(&response);
     }
     buffer_deinit(&target);
     if (is_drained_now)
@@ -408,19 +410,19 @@ static bool confirms_ready(struct client *client, const char *name, bool shows_f
                            char why[256])
 {
     struct error err = ERROR_NONE;
-    struct answer response;
+    struct admin_reply response;
     struct buffer target;
     bool is_ready = true;
 
     buffer_init(&target, 0);
     target_at_node(&target, "/v1/ready", name);
-    const struct call request = {.method = "GET", .target = buffer_slice(&target)};
+    const struct admin_request request = {.method = "GET", .target = buffer_slice(&target)};
     if (client_request(client, &request, &response, &err) == GW_OK) {
         if (slice_equal(value_text(response.root, "node"), slice_from_string(name)))
             is_ready = is_ready_itself(response.root, why);
         if (is_ready && shows_findings)
             findings_print(stderr, value_get(response.root, "findings"), false);
-        answer_free(&response);
+        admin_reply_free(&response);
     }
     buffer_deinit(&target);
     return is_ready;
@@ -444,11 +446,11 @@ static int run_ready(struct invocation *invocation)
     if (exit_code != EXIT_OK)
         return exit_code;
     for (;;) {
-        struct call request = {.method = "GET",
-                               .target = node != NULL ? SLICE("/v1/cluster/members")
-                                                      : SLICE("/v1/ready")};
+        struct admin_request request = {
+            .method = "GET",
+            .target = node != NULL ? SLICE("/v1/cluster/members") : SLICE("/v1/ready")};
         struct error err = ERROR_NONE;
-        struct answer response;
+        struct admin_reply response;
         if (client_request(client, &request, &response, &err) == GW_OK) {
             bool is_ready = node != NULL
                                 ? is_ready_here(response.root, node, why) &&
@@ -460,7 +462,7 @@ static int run_ready(struct invocation *invocation)
                 printf("ready\n");
             if ((is_ready || !waits) && shows_findings)
                 findings_print(stderr, value_get(response.root, "findings"), false);
-            answer_free(&response);
+            admin_reply_free(&response);
             exit_code = is_ready ? EXIT_OK : EXIT_DEGRADED;
         } else {
             snprintf(why, sizeof why, "%.250s", err.text);

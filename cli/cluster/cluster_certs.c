@@ -64,14 +64,14 @@ static void print_certs(const struct invocation *invocation, const struct value 
 
 static int run_certs_list(struct invocation *invocation)
 {
-    struct answer response;
+    struct admin_reply response;
     int exit_code = client_get(invocation, SLICE("/v1/cluster/certs"), &response);
 
     if (exit_code != EXIT_OK)
         return exit_code;
     if (!output_tree(invocation, response.root))
         print_certs(invocation, response.root);
-    answer_free(&response);
+    admin_reply_free(&response);
     return EXIT_OK;
 }
 
@@ -118,14 +118,14 @@ static void print_rotation(const struct invocation *invocation, const struct val
 static int rotate_certificates(struct invocation *invocation, uint64_t wait_ms)
 {
     const uint64_t deadline_ms = time_monotonic_ms() + wait_ms;
-    struct answer response;
+    struct admin_reply response;
     char names[NAMES_SIZE];
     int exit_code = client_post(invocation, ROTATE, (struct slice){0}, &response);
 
     if (exit_code != EXIT_OK)
         return exit_code;
     bool changed = is_true(response.root, "changed");
-    answer_free(&response);
+    admin_reply_free(&response);
     while (exit_code == EXIT_OK) {
         exit_code = client_get(invocation, SLICE("/v1/cluster/certs"), &response);
         if (exit_code != EXIT_OK)
@@ -138,7 +138,7 @@ static int rotate_certificates(struct invocation *invocation, uint64_t wait_ms)
                 fail(GW_TIMEOUT, "gwctl cluster certs list",
                      "the rotation continues, but did not finish within %llu ms: %s",
                      (unsigned long long)wait_ms, names);
-        answer_free(&response);
+        admin_reply_free(&response);
         if (left == 0)
             break;
         progress_pause(PAUSE_US, "waiting for %s", names);
@@ -187,21 +187,21 @@ static enum result write_rotation(struct renewal *renewal, struct buffer *body,
                                   struct error *err)
 {
     struct buffer csr;
-    struct emit emit;
+    struct json_writer writer;
 
     buffer_init(&csr, PEM_MAX);
     if (key_generate(&renewal->key, err) == GW_OK &&
         key_to_pem(renewal->key, &renewal->key_pem, err) == GW_OK)
         certificate_request_make(renewal->key, SLICE("admin"), &csr, err);
-    emit_init(&emit, body, false);
-    emit_object(&emit);
-    emit_key(&emit, "ca");
-    emit_bool(&emit, true);
+    json_writer_init(&writer, body, false);
+    json_write_object(&writer);
+    json_write_key(&writer, "ca");
+    json_write_bool(&writer, true);
     if (renewal->has_context) {
-        emit_key(&emit, "csr");
-        emit_string(&emit, buffer_slice(&csr));
+        json_write_key(&writer, "csr");
+        json_write_string(&writer, buffer_slice(&csr));
     }
-    emit_object_end(&emit);
+    json_write_object_end(&writer);
     buffer_deinit(&csr);
     return err->code;
 }
@@ -244,10 +244,10 @@ static size_t count_authorities(const struct value *root)
 
 /* Polls once, and returns whether there is a response. During a rotation a node may present
  * a certificate that is not trusted yet, so a failure counts only at the deadline. */
-static bool poll_certs(struct invocation *invocation, struct answer *ret_response,
+static bool poll_certs(struct invocation *invocation, struct admin_reply *ret_response,
                        struct error *err)
 {
-    struct call request = {.method = "GET", .target = SLICE("/v1/cluster/certs")};
+    struct admin_request request = {.method = "GET", .target = SLICE("/v1/cluster/certs")};
     struct client *client;
 
     if (client_open(invocation, &client) != EXIT_OK)
@@ -257,7 +257,7 @@ static bool poll_certs(struct invocation *invocation, struct answer *ret_respons
     if (seen && ret_response->status >= 300) {
         error_set(err, GW_UNREACHABLE, "%.*s",
                   SLICE_ARG(value_text(ret_response->root, "detail")));
-        answer_free(ret_response);
+        admin_reply_free(ret_response);
         return false;
     }
     return seen;
@@ -268,7 +268,7 @@ static int await_authority(struct invocation *invocation, uint64_t wait_ms)
     const uint64_t deadline_ms = time_monotonic_ms() + wait_ms;
     uint64_t blocked_ms = 0;
     char up[NAMES_SIZE], down[NAMES_SIZE];
-    struct answer response;
+    struct admin_reply response;
 
     for (;;) {
         struct error err = ERROR_NONE;
@@ -279,7 +279,7 @@ static int await_authority(struct invocation *invocation, uint64_t wait_ms)
             bool is_done = count_authorities(response.root) == 1 && left == 0;
             if (is_done)
                 print_rotation(invocation, response.root, true);
-            answer_free(&response);
+            admin_reply_free(&response);
             if (is_done)
                 return EXIT_OK;
             blocked_ms = left != 0 || unreachable == 0 ? 0
@@ -304,7 +304,7 @@ static int await_authority(struct invocation *invocation, uint64_t wait_ms)
 
 static int rotate_authority(struct invocation *invocation, uint64_t wait_ms)
 {
-    struct answer response;
+    struct admin_reply response;
     struct buffer body;
     struct renewal renewal;
     struct error err = ERROR_NONE;
@@ -324,7 +324,7 @@ static int rotate_authority(struct invocation *invocation, uint64_t wait_ms)
     if (exit_code == EXIT_OK) {
         buffer_append_slice(&renewal.ca, value_text(response.root, "ca"));
         buffer_append_slice(&renewal.certificate, value_text(response.root, "certificate"));
-        answer_free(&response);
+        admin_reply_free(&response);
         renew_context(&renewal, false);
         exit_code = await_authority(invocation, wait_ms);
         if (exit_code == EXIT_OK)

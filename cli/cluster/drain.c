@@ -15,7 +15,7 @@ static bool is_done(const struct value *root, bool is_drain)
 
 /* Frees the response. On EXIT_OK it holds the latest one. */
 static int await(const struct invocation *invocation, bool is_drain,
-                 struct answer *response)
+                 struct admin_reply *response)
 {
     const uint64_t deadline_ms =
         time_monotonic_ms() + (invocation->has_timeout ? invocation->timeout_ms : WAIT_MS);
@@ -35,7 +35,7 @@ static int await(const struct invocation *invocation, bool is_drain,
             snprintf(why, sizeof why, "%s is not ready", node);
         bool is_reversed =
             slice_equal(value_text(response->root, "state"), SLICE("active")) == is_drain;
-        answer_free(response);
+        admin_reply_free(response);
         if (is_reversed) {
             exit_code = fail(GW_CONFLICT, "gwctl events",
                              "another command reversed the drain state of %s", node);
@@ -71,7 +71,7 @@ static int set_drained(struct invocation *invocation, bool is_drain)
     const char *node = invocation->argument_count > 0 ? invocation->arguments[0] : NULL;
     int exit_code = node == NULL ? check_one_endpoint(invocation) : EXIT_OK;
     struct buffer target;
-    struct answer response;
+    struct admin_reply response;
 
     if (exit_code != EXIT_OK)
         return exit_code;
@@ -88,7 +88,7 @@ static int set_drained(struct invocation *invocation, bool is_drain)
         printf("%.*s %.*s\n", SLICE_ARG(value_text(response.root, "node")),
                SLICE_ARG(value_text(response.root, "state")));
     }
-    answer_free(&response);
+    admin_reply_free(&response);
     return EXIT_OK;
 }
 

@@ -23,9 +23,10 @@ static int fetch(const struct invocation *invocation, struct seal_key *ret_key,
     uint8_t public_key[SEAL_PUBLIC_SIZE];
     struct buffer body, blob, plain;
     struct client *client;
-    struct answer response;
+    struct admin_reply response;
     struct error err = ERROR_NONE;
-    struct call request = {.method = "POST", .target = SLICE("/v1/cluster/keys/export")};
+    struct admin_request request = {.method = "POST",
+                                    .target = SLICE("/v1/cluster/keys/export")};
     int exit_code = client_open(invocation, &client);
 
     if (exit_code != EXIT_OK)
@@ -56,7 +57,7 @@ static int fetch(const struct invocation *invocation, struct seal_key *ret_key,
             snprintf(ret_cluster_id, IDENTITY_CLUSTER_SIZE, "%.*s",
                      SLICE_ARG(value_text(response.root, "clusterId")));
         }
-        answer_free(&response);
+        admin_reply_free(&response);
     }
     seal_key_wipe(&once);
     buffer_deinit(&body);
@@ -182,12 +183,12 @@ static int run_keys_rotate(struct invocation *invocation)
     const uint64_t deadline_ms = time_monotonic_ms() + wait_ms;
     uint64_t blocked_ms = 0;
     char down[512];
-    struct answer response;
+    struct admin_reply response;
     int exit_code = client_post(invocation, SLICE("/v1/cluster/keys/rotate"),
                                 (struct slice){0}, &response);
 
     if (exit_code == EXIT_OK)
-        answer_free(&response);
+        admin_reply_free(&response);
     while (exit_code == EXIT_OK) {
         exit_code = client_get(invocation, SLICE("/v1/cluster/keys"), &response);
         if (exit_code != EXIT_OK)
@@ -211,7 +212,7 @@ static int run_keys_rotate(struct invocation *invocation)
                 fail(GW_TIMEOUT, "run the command again: it waits for this rotation",
                      "the rotation continues, but did not finish within %llu ms",
                      (unsigned long long)wait_ms);
-        answer_free(&response);
+        admin_reply_free(&response);
         if (is_done)
             break;
         progress_pause(PAUSE_US, "waiting for every member to have the new key");

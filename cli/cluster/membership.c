@@ -21,9 +21,9 @@ static bool is_true(const struct value *root, const char *key)
 
 /* Repeats the request until its response has "done", or until `wait_ms` has passed. Returns
  * the last response in both cases. *ret_changed: any of the requests changed something. */
-static int repeat_until_done(struct invocation *invocation, const struct call *request,
-                             uint64_t wait_ms, struct answer *ret_response,
-                             bool *ret_changed)
+static int repeat_until_done(struct invocation *invocation,
+                             const struct admin_request *request, uint64_t wait_ms,
+                             struct admin_reply *ret_response, bool *ret_changed)
 {
     const uint64_t deadline_ms = time_monotonic_ms() + wait_ms;
     struct client *client;
@@ -40,13 +40,13 @@ static int repeat_until_done(struct invocation *invocation, const struct call *r
         }
         if (ret_response->status >= 300) {
             exit_code = response_fail(invocation, ret_response);
-            answer_free(ret_response);
+            admin_reply_free(ret_response);
             break;
         }
         *ret_changed |= is_true(ret_response->root, "changed");
         if (is_true(ret_response->root, "done") || time_monotonic_ms() >= deadline_ms)
             break;
-        answer_free(ret_response);
+        admin_reply_free(ret_response);
         progress_pause(PAUSE_US, "waiting for the membership change");
     }
     client_close(client);
@@ -63,13 +63,13 @@ static void member_target(struct buffer *target, const char *node)
 static int set_role(struct invocation *invocation, const char *node, const char *role)
 {
     struct buffer target, body;
-    struct answer response;
+    struct admin_reply response;
     bool changed;
 
     member_target(&target, node);
     buffer_init(&body, 128);
     buffer_printf(&body, "{\"role\":\"%s\"}", role);
-    struct call request = {
+    struct admin_request request = {
         .method = "PATCH", .target = buffer_slice(&target), .body = buffer_slice(&body)};
     uint64_t wait_ms =
         invocation->has_timeout ? invocation->timeout_ms : (uint64_t)ROLE_WAIT_MS;
@@ -87,7 +87,7 @@ static int set_role(struct invocation *invocation, const char *node, const char 
         else
             printf("; %.*s\n", SLICE_ARG(why));
     }
-    answer_free(&response);
+    admin_reply_free(&response);
     return EXIT_OK;
 }
 
@@ -125,13 +125,13 @@ static int run_cluster_demote(struct invocation *invocation)
 /* Writes the name of the current leader to `out`. Returns an exit code. */
 static int current_leader(struct invocation *invocation, char out[128])
 {
-    struct answer response;
+    struct admin_reply response;
     int exit_code = client_get(invocation, SLICE("/v1/cluster/leader"), &response);
 
     if (exit_code != EXIT_OK)
         return exit_code;
     snprintf(out, 128, "%.*s", SLICE_ARG(value_text(response.root, "name")));
-    answer_free(&response);
+    admin_reply_free(&response);
     return EXIT_OK;
 }
 
@@ -140,8 +140,8 @@ int membership_transfer(struct invocation *invocation)
     bool has_target = invocation->argument_count > 0;
     char from[128] = "";
     struct buffer body;
-    struct emit emit;
-    struct answer response;
+    struct json_writer writer;
+    struct admin_reply response;
     bool changed;
 
     /* Name the current leader, so that a retry does not transfer leadership a second
@@ -152,14 +152,14 @@ int membership_transfer(struct invocation *invocation)
             return exit_code;
     }
     buffer_init(&body, 1024);
-    emit_init(&emit, &body, false);
-    emit_object(&emit);
-    emit_key(&emit, has_target ? "to" : "from");
-    emit_cstring(&emit, has_target ? invocation->arguments[0] : from);
-    emit_object_end(&emit);
-    struct call request = {.method = "POST",
-                           .target = SLICE("/v1/cluster/transfer"),
-                           .body = buffer_slice(&body)};
+    json_writer_init(&writer, &body, false);
+    json_write_object(&writer);
+    json_write_key(&writer, has_target ? "to" : "from");
+    json_write_cstring(&writer, has_target ? invocation->arguments[0] : from);
+    json_write_object_end(&writer);
+    struct admin_request request = {.method = "POST",
+                                    .target = SLICE("/v1/cluster/transfer"),
+                                    .body = buffer_slice(&body)};
     int exit_code = repeat_until_done(invocation, &request, invocation->timeout_ms,
                                       &response, &changed);
     buffer_deinit(&body);
@@ -171,7 +171,7 @@ int membership_transfer(struct invocation *invocation)
     else if (!output_tree(invocation, response.root) && !invocation->quiet)
         printf("%.*s leads%s\n", SLICE_ARG(value_text(response.root, "leader")),
                changed ? "" : " already");
-    answer_free(&response);
+    admin_reply_free(&response);
     return exit_code;
 }
 
@@ -180,7 +180,7 @@ static int run_cluster_remove(struct invocation *invocation)
     const char *node = invocation->arguments[0];
     bool is_forced = option_value(invocation, "--force") != NULL;
     struct buffer target;
-    struct answer response;
+    struct admin_reply response;
     char consequence[512];
     bool changed;
 
@@ -194,7 +194,7 @@ static int run_cluster_remove(struct invocation *invocation)
     member_target(&target, node);
     if (is_forced)
         buffer_append_slice(&target, SLICE("?force"));
-    struct call request = {.method = "DELETE", .target = buffer_slice(&target)};
+    struct admin_request request = {.method = "DELETE", .target = buffer_slice(&target)};
     exit_code = repeat_until_done(invocation, &request, invocation->timeout_ms, &response,
                                   &changed);
     buffer_deinit(&target);
@@ -207,7 +207,7 @@ static int run_cluster_remove(struct invocation *invocation)
     else if (!output_tree(invocation, response.root) && !invocation->quiet)
         printf("%.*s %s\n", SLICE_ARG(value_text(response.root, "name")),
                changed ? "removed" : "was already removed");
-    answer_free(&response);
+    admin_reply_free(&response);
     return exit_code;
 }
 

@@ -46,48 +46,48 @@ static bool save_piece(void *owner, struct slice piece, struct error *err)
     return true;
 }
 
-static void emit_facts(struct emit *emit, const struct snapshot_facts *facts)
+static void emit_facts(struct json_writer *writer, const struct snapshot_facts *facts)
 {
     char when[TIME_TEXT_SIZE], checksum[17];
 
     time_format(facts->made_ms, when);
     snprintf(checksum, sizeof checksum, "%016llx", (unsigned long long)facts->checksum);
-    emit_key(emit, "clusterId");
-    emit_cstring(emit, facts->cluster_id);
-    emit_key(emit, "clusterName");
-    emit_cstring(emit, facts->cluster_name);
-    emit_key(emit, "taken");
-    emit_cstring(emit, when);
-    emit_key(emit, "node");
-    emit_cstring(emit, facts->node);
-    emit_key(emit, "region");
-    emit_cstring(emit, facts->region);
-    emit_key(emit, "version");
-    emit_cstring(emit, facts->version);
-    emit_key(emit, "format");
-    emit_u64(emit, facts->format);
-    emit_key(emit, "revision");
-    emit_u64_string(emit, facts->revision);
-    emit_key(emit, "index");
-    emit_u64_string(emit, facts->index);
-    emit_key(emit, "term");
-    emit_u64_string(emit, facts->term);
-    emit_key(emit, "objects");
-    emit_object(emit);
+    json_write_key(writer, "clusterId");
+    json_write_cstring(writer, facts->cluster_id);
+    json_write_key(writer, "clusterName");
+    json_write_cstring(writer, facts->cluster_name);
+    json_write_key(writer, "taken");
+    json_write_cstring(writer, when);
+    json_write_key(writer, "node");
+    json_write_cstring(writer, facts->node);
+    json_write_key(writer, "region");
+    json_write_cstring(writer, facts->region);
+    json_write_key(writer, "version");
+    json_write_cstring(writer, facts->version);
+    json_write_key(writer, "format");
+    json_write_u64(writer, facts->format);
+    json_write_key(writer, "revision");
+    json_write_u64_string(writer, facts->revision);
+    json_write_key(writer, "index");
+    json_write_u64_string(writer, facts->index);
+    json_write_key(writer, "term");
+    json_write_u64_string(writer, facts->term);
+    json_write_key(writer, "objects");
+    json_write_object(writer);
     for (size_t i = 0; i < facts->kind_count; i++) {
-        emit_key(emit, facts->kinds[i].name);
-        emit_u64(emit, facts->kinds[i].count);
+        json_write_key(writer, facts->kinds[i].name);
+        json_write_u64(writer, facts->kinds[i].count);
     }
-    emit_object_end(emit);
-    emit_key(emit, "members");
-    emit_array(emit);
+    json_write_object_end(writer);
+    json_write_key(writer, "members");
+    json_write_array(writer);
     for (size_t i = 0; i < facts->member_count; i++)
-        emit_cstring(emit, facts->members[i]);
-    emit_array_end(emit);
-    emit_key(emit, "sizeBytes");
-    emit_u64(emit, facts->size_bytes);
-    emit_key(emit, "checksum");
-    emit_cstring(emit, checksum);
+        json_write_cstring(writer, facts->members[i]);
+    json_write_array_end(writer);
+    json_write_key(writer, "sizeBytes");
+    json_write_u64(writer, facts->size_bytes);
+    json_write_key(writer, "checksum");
+    json_write_cstring(writer, checksum);
 }
 
 /* Prints the JSON text with -o json or -o yaml. Otherwise returns false. */
@@ -106,15 +106,15 @@ static bool print_facts(const struct invocation *invocation,
                         const struct snapshot_facts *facts, const char *file)
 {
     struct buffer json;
-    struct emit emit;
+    struct json_writer writer;
 
     buffer_init(&json, 0);
-    emit_init(&emit, &json, false);
-    emit_object(&emit);
-    emit_key(&emit, "file");
-    emit_cstring(&emit, file);
-    emit_facts(&emit, facts);
-    emit_object_end(&emit);
+    json_writer_init(&writer, &json, false);
+    json_write_object(&writer);
+    json_write_key(&writer, "file");
+    json_write_cstring(&writer, file);
+    emit_facts(&writer, facts);
+    json_write_object_end(&writer);
     bool is_printed = print_tree(invocation, &json);
     buffer_deinit(&json);
     return is_printed;
@@ -152,13 +152,13 @@ static int run_snapshot_save(struct invocation *invocation)
     const char *file = invocation->arguments[0];
     struct saving saving = {.fd = -1};
     const struct body_taker taker = {save_begin, save_piece, &saving};
-    struct call request = {.method = "GET",
-                           .target = invocation->stale
-                                         ? SLICE("/v1/snapshot?consistency=stale")
-                                         : SLICE("/v1/snapshot"),
-                           .taker = &taker};
+    struct admin_request request = {.method = "GET",
+                                    .target = invocation->stale
+                                                  ? SLICE("/v1/snapshot?consistency=stale")
+                                                  : SLICE("/v1/snapshot"),
+                                    .taker = &taker};
     struct client *client;
-    struct answer response;
+    struct admin_reply response;
     struct error err = ERROR_NONE;
 
     if (strcmp(file, "-") == 0)
@@ -184,7 +184,7 @@ static int run_snapshot_save(struct invocation *invocation)
     } else {
         exit_code = response.status == 200 ? verify_and_rename(invocation, &saving, file)
                                            : response_fail(invocation, &response);
-        answer_free(&response);
+        admin_reply_free(&response);
     }
     if (saving.fd >= 0)
         close(saving.fd);

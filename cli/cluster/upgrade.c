@@ -58,7 +58,7 @@ static void print_finalize_status(const struct value *root)
 
 static int run_upgrade_status(struct invocation *invocation)
 {
-    struct answer response;
+    struct admin_reply response;
     int exit_code = client_get(invocation, SLICE("/v1/cluster/upgrade"), &response);
 
     if (exit_code != EXIT_OK)
@@ -67,13 +67,13 @@ static int run_upgrade_status(struct invocation *invocation)
         print_finalize_status(response.root);
         print_members(response.root);
     }
-    answer_free(&response);
+    admin_reply_free(&response);
     return EXIT_OK;
 }
 
 static int finalize(struct invocation *invocation)
 {
-    struct answer response;
+    struct admin_reply response;
     int exit_code = client_post(invocation, SLICE("/v1/cluster/upgrade/finalize"),
                                 (struct slice){0}, &response);
 
@@ -83,7 +83,7 @@ static int finalize(struct invocation *invocation)
         printf("stored format %.*s%s\n",
                SLICE_ARG(value_text(response.root, "storedFormat")),
                is_true(response.root, "changed") ? "" : " already");
-    answer_free(&response);
+    admin_reply_free(&response);
     return EXIT_OK;
 }
 
@@ -91,7 +91,7 @@ static int finalize(struct invocation *invocation)
  * after every upgrade. */
 static int run_upgrade_finalize(struct invocation *invocation)
 {
-    struct answer response;
+    struct admin_reply response;
     int exit_code = client_get(invocation, SLICE("/v1/cluster/upgrade"), &response);
 
     if (exit_code != EXIT_OK)
@@ -105,7 +105,7 @@ static int run_upgrade_finalize(struct invocation *invocation)
             "this cluster's data, nor join it. Upgrade every gwctl first: the export of an "
             "older one silently omits the objects that use newer fields",
             SLICE_ARG(value_text(response.root, "targetFormat")));
-    answer_free(&response);
+    admin_reply_free(&response);
     return exit_code == EXIT_OK ? finalize(invocation) : exit_code;
 }
 

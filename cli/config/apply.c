@@ -35,15 +35,15 @@ static int run_validate(struct invocation *invocation)
 
 static void write_body(struct buffer *body, const struct files *files, const char *message)
 {
-    struct emit emit;
+    struct json_writer writer;
 
-    emit_init(&emit, body, false);
-    source_emit_objects(&emit, &files->source);
+    json_writer_init(&writer, body, false);
+    source_emit_objects(&writer, &files->source);
     if (message != NULL) {
-        emit_key(&emit, "message");
-        emit_cstring(&emit, message);
+        json_write_key(&writer, "message");
+        json_write_cstring(&writer, message);
     }
-    emit_object_end(&emit);
+    json_write_object_end(&writer);
 }
 
 /* Sends the input as one transaction. False: it is too large, and nothing was applied. */
@@ -51,7 +51,7 @@ static bool apply_whole(const struct invocation *invocation, struct files *files
                         const char *selector, int *ret_exit)
 {
     struct invocation extended = *invocation;
-    struct answer response;
+    struct admin_reply response;
     struct buffer body;
     struct submission submission;
     bool fits = true;
@@ -79,7 +79,7 @@ static bool apply_whole(const struct invocation *invocation, struct files *files
             files->diagnostics.count = files->diagnostics.warnings = 0;
             *ret_exit = submit_report(&submission, &response);
         } else {
-            answer_free(&response);
+            admin_reply_free(&response);
         }
     }
     submit_deinit(&submission);

@@ -65,7 +65,7 @@ static void measure(struct parts *parts)
 {
     struct change *change = &parts->files->change;
     struct buffer bytes;
-    struct emit emit;
+    struct json_writer writer;
 
     parts->sizes = arena_alloc(&change->arena, change->count * sizeof *parts->sizes);
     parts->item_revisions = arena_alloc(&change->arena, change->count * sizeof(uint64_t));
@@ -85,8 +85,8 @@ static void measure(struct parts *parts)
         schema_blobs(kind_schema(item->kind), (void *)(uintptr_t)item->resource->spec,
                      "spec", add_sealing, size);
         buffer_reset(&bytes);
-        emit_init(&emit, &bytes, false);
-        value_emit(&emit, document_of(parts, i));
+        json_writer_init(&writer, &bytes, false);
+        value_emit(&writer, document_of(parts, i));
         size->request_bytes += bytes.size;
     }
     buffer_deinit(&bytes);
@@ -94,25 +94,25 @@ static void measure(struct parts *parts)
 
 /* ---- requests ---- */
 
-static void emit_name(struct emit *emit, const struct change_item *item)
+static void emit_name(struct json_writer *writer, const struct change_item *item)
 {
-    emit_text(emit, "kind", slice_from_string(kind_name(item->kind)));
-    emit_text(emit, "name", item->name);
+    json_write_text(writer, "kind", slice_from_string(kind_name(item->kind)));
+    json_write_text(writer, "name", item->name);
 }
 
-static void emit_put(struct parts *parts, struct emit *emit, uint32_t index)
+static void emit_put(struct parts *parts, struct json_writer *writer, uint32_t index)
 {
-    value_emit(emit, document_of(parts, index));
+    value_emit(writer, document_of(parts, index));
     parts->sent[parts->sent_count++] = index;
 }
 
 /* A response reports only on the Listeners of its request. The last part, which waits for
  * the nodes, therefore repeats the others where there is room. */
-static void repeat_listeners(struct parts *parts, struct emit *emit,
+static void repeat_listeners(struct parts *parts, struct json_writer *writer,
                              const struct change *last_part)
 {
     const struct change *change = &parts->files->change;
-    size_t bytes = emit->buffer->size + last_part->count * REQUEST_OVERHEAD;
+    size_t bytes = writer->buffer->size + last_part->count * REQUEST_OVERHEAD;
     size_t count = last_part->count;
 
     for (uint32_t i = 0; i < change->count; i++) {
@@ -123,34 +123,36 @@ static void repeat_listeners(struct parts *parts, struct emit *emit,
         bytes += parts->sizes[i].request_bytes;
         if (bytes > largest_part.request_bytes || ++count > largest_part.objects)
             return;
-        emit_put(parts, emit, i);
+        emit_put(parts, writer, i);
     }
 }
 
-static void emit_precondition(const struct parts *parts, struct emit *emit, uint32_t index)
+static void emit_precondition(const struct parts *parts, struct json_writer *writer,
+                              uint32_t index)
 {
-    emit_object(emit);
-    emit_name(emit, &parts->files->change.items[index]);
-    emit_key(emit, "revision");
-    emit_u64_string(emit, parts->item_revisions[index]);
-    emit_object_end(emit);
+    json_write_object(writer);
+    emit_name(writer, &parts->files->change.items[index]);
+    json_write_key(writer, "revision");
+    json_write_u64_string(writer, parts->item_revisions[index]);
+    json_write_object_end(writer);
 }
 
 /* An object is pruned only as it was read: its labels may have changed since. --if-revision
  * also covers every object that is sent, including the repeated Listeners. */
-static void emit_preconditions(const struct parts *parts, struct emit *emit, size_t part)
+static void emit_preconditions(const struct parts *parts, struct json_writer *writer,
+                               size_t part)
 {
     const struct rollout *rollout = &parts->rollout;
 
-    emit_key(emit, "preconditions");
-    emit_array(emit);
+    json_write_key(writer, "preconditions");
+    json_write_array(writer);
     for (size_t i = rollout_part_start(rollout, part); i < rollout->ends[part]; i++)
         if (parts->files->change.items[rollout->items[i]].resource == NULL)
-            emit_precondition(parts, emit, rollout->items[i]);
+            emit_precondition(parts, writer, rollout->items[i]);
     if (option_value(parts->invocation, "--if-revision") != NULL)
         for (size_t i = 0; i < parts->sent_count; i++)
-            emit_precondition(parts, emit, parts->sent[i]);
-    emit_array_end(emit);
+            emit_precondition(parts, writer, parts->sent[i]);
+    json_write_array_end(writer);
 }
 
 static void write_body(struct parts *parts, size_t part, bool is_final, struct buffer *body)
@@ -159,35 +161,35 @@ static void write_body(struct parts *parts, size_t part, bool is_final, struct b
     const struct change *change = &parts->files->change;
     const char *message = option_value(parts->invocation, "--message");
     struct change own;
-    struct emit emit;
+    struct json_writer writer;
 
     change_init(&own);
     rollout_part_change(rollout, change, part, &own);
     parts->sent_count = 0;
-    emit_init(&emit, body, false);
-    emit_object(&emit);
-    emit_key(&emit, "objects");
-    emit_array(&emit);
+    json_writer_init(&writer, body, false);
+    json_write_object(&writer);
+    json_write_key(&writer, "objects");
+    json_write_array(&writer);
     for (size_t i = rollout_part_start(rollout, part); i < rollout->ends[part]; i++)
         if (change->items[rollout->items[i]].resource != NULL)
-            emit_put(parts, &emit, rollout->items[i]);
+            emit_put(parts, &writer, rollout->items[i]);
     if (is_final)
-        repeat_listeners(parts, &emit, &own);
-    emit_array_end(&emit);
-    emit_key(&emit, "delete");
-    emit_array(&emit);
+        repeat_listeners(parts, &writer, &own);
+    json_write_array_end(&writer);
+    json_write_key(&writer, "delete");
+    json_write_array(&writer);
     for (size_t i = 0; i < own.count; i++) {
         if (own.items[i].resource != NULL)
             continue;
-        emit_object(&emit);
-        emit_name(&emit, &own.items[i]);
-        emit_object_end(&emit);
+        json_write_object(&writer);
+        emit_name(&writer, &own.items[i]);
+        json_write_object_end(&writer);
     }
-    emit_array_end(&emit);
-    emit_preconditions(parts, &emit, part);
+    json_write_array_end(&writer);
+    emit_preconditions(parts, &writer, part);
     if (message != NULL)
-        emit_text(&emit, "message", slice_from_string(message));
-    emit_object_end(&emit);
+        json_write_text(&writer, "message", slice_from_string(message));
+    json_write_object_end(&writer);
     change_deinit(&own);
 }
 
@@ -210,7 +212,8 @@ static const char *derive_request_id(struct parts *parts, struct slice body)
 
 /* GW_OK: there is a response, of any status. */
 static enum result send_part(struct parts *parts, struct client *client, size_t part,
-                             bool is_dry, struct answer *ret_response, struct error *err)
+                             bool is_dry, struct admin_reply *ret_response,
+                             struct error *err)
 {
     const bool is_final = !is_dry && part + 1 == parts->rollout.part_count;
     struct submission submission;
@@ -223,12 +226,12 @@ static enum result send_part(struct parts *parts, struct client *client, size_t 
         submit_add_query(&submission, "dryRun", SLICE("true"));
     write_body(parts, part, is_final, &submission.body);
     const struct slice body = buffer_slice(&submission.body);
-    const struct call request = {.method = "POST",
-                                 .target = buffer_slice(&submission.target),
-                                 .body = body,
-                                 .request_id =
-                                     is_dry ? NULL : derive_request_id(parts, body),
-                                 .hold_ms = submission.wait_ms};
+    const struct admin_request request = {
+        .method = "POST",
+        .target = buffer_slice(&submission.target),
+        .body = body,
+        .request_id = is_dry ? NULL : derive_request_id(parts, body),
+        .hold_ms = submission.wait_ms};
     progress_show("%s part %zu of %zu; %zu of %zu objects done",
                   is_dry ? "checking" : "applying", part + 1, parts->rollout.part_count,
                   rollout_part_start(&parts->rollout, part), parts->rollout.item_count);
@@ -263,7 +266,7 @@ static bool is_known(const struct diagnostics *diagnostics, const struct problem
 
 /* Adds the response's problems to those of the files, at the places of their objects.
  * Without `takes_all`, only those that do not depend on the other parts. */
-static void take_diagnostics(struct parts *parts, const struct answer *response,
+static void take_diagnostics(struct parts *parts, const struct admin_reply *response,
                              bool takes_all)
 {
     struct diagnostics *into = &parts->files->diagnostics, found;
@@ -285,18 +288,18 @@ static void take_diagnostics(struct parts *parts, const struct answer *response,
 }
 
 /* Only the leader can tell that a sealed secret is unchanged. */
-static void take_actions(struct parts *parts, const struct answer *response,
+static void take_actions(struct parts *parts, const struct admin_reply *response,
                          bool repeats_listeners)
 {
     const struct value *objects = value_get(response->root, "objects");
-    struct emit emit;
+    struct json_writer writer;
 
     for (const struct value *object = objects == NULL ? NULL : objects->first;
          object != NULL; object = object->next) {
         struct change_item *item = files_find_item(parts->files, object);
         if (item == NULL) {
-            emit_init(&emit, &parts->extra, false);
-            value_emit(&emit, object);
+            json_writer_init(&writer, &parts->extra, false);
+            value_emit(&writer, object);
             buffer_append_byte(&parts->extra, '\n');
         } else if (item->action == CHANGE_CHANGED &&
                    !(repeats_listeners && item->kind == KIND_LISTENER) &&
@@ -307,7 +310,8 @@ static void take_actions(struct parts *parts, const struct answer *response,
 }
 
 /* A rejection while nothing has been applied. EXIT_OK: other parts will cure it. */
-static int report_rejection(struct parts *parts, const struct answer *response, size_t part)
+static int report_rejection(struct parts *parts, const struct admin_reply *response,
+                            size_t part)
 {
     const struct value *errors = value_get(response->root, "errors");
 
@@ -334,14 +338,14 @@ static int report_interruption(const struct parts *parts, size_t part, enum resu
 /* Has the leader check each part against the present state. On EXIT_OK, *ret_answer is the
  * response for the first. */
 static int check_parts(struct parts *parts, struct client *client,
-                       struct answer *ret_response)
+                       struct admin_reply *ret_response)
 {
     int exit_code = EXIT_OK;
 
     for (size_t part = 0; part < parts->rollout.part_count && exit_code == EXIT_OK;
          part++) {
         struct error err = ERROR_NONE;
-        struct answer response;
+        struct admin_reply response;
         if (send_part(parts, client, part, true, &response, &err) != GW_OK) {
             error_wrap(&err, "nothing was applied; check part %zu", part + 1);
             return fail_error(&err, "gwctl cluster status");
@@ -352,14 +356,15 @@ static int check_parts(struct parts *parts, struct client *client,
             take_diagnostics(parts, &response, parts->rollout.part_count == 1);
         if (response.status < 300 && option_value(parts->invocation, "--dry-run") != NULL)
             take_actions(parts, &response, false);
-        answer_free(part == 0 ? ret_response : &response);
+        admin_reply_free(part == 0 ? ret_response : &response);
         if (part == 0)
             *ret_response = response;
     }
     return exit_code;
 }
 
-static int take_response(struct parts *parts, const struct answer *response, size_t part)
+static int take_response(struct parts *parts, const struct admin_reply *response,
+                         size_t part)
 {
     uint64_t revision = 0;
 
@@ -367,7 +372,7 @@ static int take_response(struct parts *parts, const struct answer *response, siz
         return report_rejection(parts, response, part);
     if (response->status >= 300) {
         report_interruption(parts, part,
-                            result_from_word(value_text(response->root, "code")),
+                            result_from_name(value_text(response->root, "code")),
                             value_text(response->root, "detail"));
         return response_exit_code(response);
     }
@@ -390,14 +395,14 @@ static int take_response(struct parts *parts, const struct answer *response, siz
 
 /* On EXIT_OK, *ret_answer is the response for the last part. */
 static int commit_parts(struct parts *parts, struct client *client,
-                        struct answer *ret_response)
+                        struct admin_reply *ret_response)
 {
     int exit_code = EXIT_OK;
 
     for (size_t part = 0; part < parts->rollout.part_count && exit_code == EXIT_OK;
          part++) {
         struct error err = ERROR_NONE;
-        answer_free(ret_response);
+        admin_reply_free(ret_response);
         if (send_part(parts, client, part, false, ret_response, &err) != GW_OK)
             return report_interruption(parts, part, err.code, slice_from_string(err.text));
         exit_code = take_response(parts, ret_response, part);
@@ -406,38 +411,38 @@ static int commit_parts(struct parts *parts, struct client *client,
 }
 
 /* Turns one part's response into that for the whole input. */
-static void summarise(struct parts *parts, struct answer *response)
+static void summarise(struct parts *parts, struct admin_reply *response)
 {
     const struct change *change = &parts->files->change;
     struct slice extra = buffer_slice(&parts->extra), object;
     struct error ignored = ERROR_NONE;
     bool has_changed = false;
     struct buffer text;
-    struct emit emit;
+    struct json_writer writer;
 
     buffer_init(&text, 0);
-    emit_init(&emit, &text, false);
-    emit_object(&emit);
-    emit_key(&emit, "objects");
-    emit_array(&emit);
+    json_writer_init(&writer, &text, false);
+    json_write_object(&writer);
+    json_write_key(&writer, "objects");
+    json_write_array(&writer);
     for (size_t i = 0; i < change->count; i++) {
-        emit_object(&emit);
-        emit_name(&emit, &change->items[i]);
-        emit_text(&emit, "action",
-                  slice_from_string(change_action_word(change->items[i].action)));
-        emit_object_end(&emit);
+        json_write_object(&writer);
+        emit_name(&writer, &change->items[i]);
+        json_write_text(&writer, "action",
+                        slice_from_string(change_action_name(change->items[i].action)));
+        json_write_object_end(&writer);
         has_changed |= change->items[i].action != CHANGE_UNCHANGED;
     }
     while (slice_next(&extra, '\n', &object))
-        emit_raw(&emit, object);
-    emit_array_end(&emit);
-    emit_key(&emit, "changed");
-    emit_bool(&emit, has_changed);
-    emit_key(&emit, "warnings");
-    diagnostics_emit(&parts->files->diagnostics, &emit, true);
-    emit_key(&emit, "parts");
-    emit_u64(&emit, parts->rollout.part_count);
-    emit_object_end(&emit);
+        json_write_raw(&writer, object);
+    json_write_array_end(&writer);
+    json_write_key(&writer, "changed");
+    json_write_bool(&writer, has_changed);
+    json_write_key(&writer, "warnings");
+    diagnostics_emit(&parts->files->diagnostics, &writer, true);
+    json_write_key(&writer, "parts");
+    json_write_u64(&writer, parts->rollout.part_count);
+    json_write_object_end(&writer);
     const struct value *summary =
         json_read(&response->arena, buffer_slice(&text), &ignored);
     buffer_deinit(&text);
@@ -497,7 +502,8 @@ static int plan(struct parts *parts, const char *selector)
     return exit_code;
 }
 
-static int execute(struct parts *parts, struct client *client, struct answer *ret_response)
+static int execute(struct parts *parts, struct client *client,
+                   struct admin_reply *ret_response)
 {
     const struct invocation *invocation = parts->invocation;
     const bool is_dry = option_value(invocation, "--dry-run") != NULL;
@@ -529,12 +535,12 @@ int apply_parts(const struct invocation *invocation, struct files *files,
     const uint64_t started_ms = time_monotonic_ms();
     struct parts parts = {.invocation = invocation, .files = files};
     struct client *client = NULL;
-    struct answer response;
+    struct admin_reply response;
     struct submission submission;
 
     make_plain(&parts.plain, invocation);
     buffer_init(&parts.extra, 0);
-    answer_init(&response);
+    admin_reply_init(&response);
     int exit_code = plan(&parts, selector);
     if (exit_code == EXIT_OK)
         exit_code = client_open(&parts.plain, &client);
@@ -550,7 +556,7 @@ int apply_parts(const struct invocation *invocation, struct files *files,
         exit_code = submit_report(&submission, &response);
         submit_deinit(&submission);
     } else {
-        answer_free(&response);
+        admin_reply_free(&response);
     }
     client_close(client);
     rollout_deinit(&parts.rollout);

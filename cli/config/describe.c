@@ -25,29 +25,29 @@ static struct value *get(struct client *client, struct arena *arena, struct slic
                          struct error *err)
 {
     struct value *root = NULL;
-    struct answer response;
+    struct admin_reply response;
 
-    if (client_request(client, &(struct call){.method = "GET", .target = target}, &response,
-                       err) != GW_OK)
+    if (client_request(client, &(struct admin_request){.method = "GET", .target = target},
+                       &response, err) != GW_OK)
         return NULL;
     if (response.status == 200)
         root = json_read(arena, arena_copy(arena, buffer_slice(&response.body)), err);
     else
         error_set(err, GW_FAILED, "%.*s", SLICE_ARG(value_text(response.root, "detail")));
-    answer_free(&response);
+    admin_reply_free(&response);
     return root;
 }
 
 int describe_choose_consistency(struct invocation *invocation)
 {
-    struct answer response;
+    struct admin_reply response;
     const int exit_code = client_get(invocation, SLICE("/v1/cluster/status"), &response);
 
     if (exit_code != EXIT_OK)
         return exit_code;
     if (slice_equal(value_text(response.root, "health"), SLICE("no-quorum")))
         invocation->stale = true;
-    answer_free(&response);
+    admin_reply_free(&response);
     return EXIT_OK;
 }
 
@@ -211,7 +211,7 @@ static bool has_state_on_nodes(enum kind kind)
 }
 
 int describe_add_status(const struct invocation *invocation, enum kind kind,
-                        struct answer *resource)
+                        struct admin_reply *resource)
 {
     struct collector collector = {
         .arena = &resource->arena,

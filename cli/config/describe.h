@@ -10,7 +10,7 @@ int describe_choose_consistency(struct invocation *invocation);
 /* Asks the nodes, and adds what they report to the key "status" of `resource`. A node that
  * does not respond is listed with the state "unknown". Returns an exit code. */
 int describe_add_status(const struct invocation *invocation, enum kind kind,
-                        struct answer *resource);
+                        struct admin_reply *resource);
 void describe_print_status(const struct value *status);
 
 #endif

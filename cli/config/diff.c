@@ -82,28 +82,28 @@ static int compare_secrets(struct invocation *invocation, struct files *files)
     buffer_init(&body, 0);
     for (size_t i = 0; i < change->count && exit_code == EXIT_OK;) {
         size_t count = 0;
-        struct answer response;
-        struct emit emit;
+        struct admin_reply response;
+        struct json_writer writer;
         buffer_reset(&body);
-        emit_init(&emit, &body, false);
-        emit_object(&emit);
-        emit_key(&emit, "objects");
-        emit_array(&emit);
+        json_writer_init(&writer, &body, false);
+        json_write_object(&writer);
+        json_write_key(&writer, "objects");
+        json_write_array(&writer);
         for (; i < change->count && body.size < BATCH_BYTES; i++) {
             if (!differs_in_secrets_only(&change->items[i]))
                 continue;
-            value_emit(&emit, files->source.objects[change->items[i].place - 1].root);
+            value_emit(&writer, files->source.objects[change->items[i].place - 1].root);
             count++;
         }
-        emit_array_end(&emit);
-        emit_object_end(&emit);
+        json_write_array_end(&writer);
+        json_write_object_end(&writer);
         if (count == 0)
             break;
         exit_code = client_post(invocation, SLICE("/v1/apply?dryRun=true"),
                                 buffer_slice(&body), &response);
         if (exit_code == EXIT_OK) {
             take_unchanged(files, value_get(response.root, "objects"));
-            answer_free(&response);
+            admin_reply_free(&response);
         }
     }
     buffer_deinit(&body);

@@ -120,7 +120,7 @@ bool draft_remove_text(struct value *map, const char *key, struct slice text)
 
 int draft_load(struct draft *draft, const struct invocation *invocation, enum kind kind)
 {
-    struct answer response;
+    struct admin_reply response;
     const int exit_code = pages_collect(
         invocation, &(struct pages_query){.kind = kind, .view = "export"}, &response);
 
@@ -129,7 +129,7 @@ int draft_load(struct draft *draft, const struct invocation *invocation, enum ki
     draft->stored[kind] = draft_copy(draft, value_get(response.root, "items"));
     if (draft->revision.size == 0)
         draft->revision = draft_copy(draft, value_get(response.root, "revision"))->text;
-    answer_free(&response);
+    admin_reply_free(&response);
     return EXIT_OK;
 }
 
@@ -176,28 +176,28 @@ struct value *draft_edit(struct draft *draft, enum kind kind, struct slice name)
 }
 
 void draft_emit_undo(const struct draft *draft, const struct value *actions,
-                     struct emit *emit)
+                     struct json_writer *writer)
 {
-    emit_key(emit, "objects");
-    emit_array(emit);
+    json_write_key(writer, "objects");
+    json_write_array(writer);
     draft_each (actions, action) {
         const enum kind kind = kind_by_name(value_text(action, "kind"));
         const struct value *stored =
             kind == KIND_NONE ? NULL
                               : draft_stored(draft, kind, value_text(action, "name"));
         if (stored != NULL && slice_equal(value_text(action, "action"), SLICE("changed")))
-            value_emit(emit, stored);
+            value_emit(writer, stored);
     }
-    emit_array_end(emit);
-    emit_key(emit, "delete");
-    emit_array(emit);
+    json_write_array_end(writer);
+    json_write_key(writer, "delete");
+    json_write_array(writer);
     draft_each (actions, action) {
         if (!slice_equal(value_text(action, "action"), SLICE("created")))
             continue;
-        emit_object(emit);
-        emit_text(emit, "kind", value_text(action, "kind"));
-        emit_text(emit, "name", value_text(action, "name"));
-        emit_object_end(emit);
+        json_write_object(writer);
+        json_write_text(writer, "kind", value_text(action, "kind"));
+        json_write_text(writer, "name", value_text(action, "name"));
+        json_write_object_end(writer);
     }
-    emit_array_end(emit);
+    json_write_array_end(writer);
 }

@@ -34,7 +34,7 @@ struct value *draft_edit(struct draft *draft, enum kind kind, struct slice name)
 /* Emits a request body that restores the stored state of all edited resources. `actions`
  * is the "objects" list of the response that applied the draft. */
 void draft_emit_undo(const struct draft *draft, const struct value *actions,
-                     struct emit *emit);
+                     struct json_writer *writer);
 
 /* Readers. All accept NULL. */
 struct value *draft_first(const struct value *parent);

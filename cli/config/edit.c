@@ -18,7 +18,7 @@
 
 /* Fetches the object in its export form, with its revision as the ETag. */
 static int fetch(const struct invocation *invocation, enum kind kind,
-                 struct answer *ret_response)
+                 struct admin_reply *ret_response)
 {
     struct buffer target;
 
@@ -30,24 +30,24 @@ static int fetch(const struct invocation *invocation, enum kind kind,
     return exit_code;
 }
 
-static void write_condition(struct emit *emit, enum kind kind, const char *name,
-                            const struct answer *response)
+static void write_condition(struct json_writer *writer, enum kind kind, const char *name,
+                            const struct admin_reply *response)
 {
     struct slice etag = slice_from_string(response->etag);
 
     if (etag.size > 2)
         etag = slice_sub(etag, 1, etag.size - 2);
-    submit_emit_precondition(emit, kind, name, etag);
+    submit_emit_precondition(writer, kind, name, etag);
 }
 
-static void write_message(struct emit *emit, const struct invocation *invocation)
+static void write_message(struct json_writer *writer, const struct invocation *invocation)
 {
     const char *message = option_value(invocation, "--message");
 
     if (message == NULL)
         return;
-    emit_key(emit, "message");
-    emit_cstring(emit, message);
+    json_write_key(writer, "message");
+    json_write_cstring(writer, message);
 }
 
 /* ---- set ---- */
@@ -55,10 +55,10 @@ static void write_message(struct emit *emit, const struct invocation *invocation
 static int set_once(const struct invocation *invocation, enum kind kind, bool is_last,
                     bool *ret_again)
 {
-    struct answer response, applied;
+    struct admin_reply response, applied;
     struct error err = ERROR_NONE;
     struct submission submission;
-    struct emit emit;
+    struct json_writer writer;
     int exit_code = fetch(invocation, kind, &response);
 
     *ret_again = false;
@@ -68,30 +68,30 @@ static int set_once(const struct invocation *invocation, enum kind kind, bool is
         assign(&response.arena, response.root, slice_from_string(invocation->arguments[i]),
                &err);
     if (err.code != GW_OK) {
-        answer_free(&response);
+        admin_reply_free(&response);
         return fail_error(&err, "gwctl set KIND NAME FIELD=VALUE; gwctl schema KIND");
     }
     spelling_canonicalize(&response.arena, kind_schema(kind),
                           value_get(response.root, "spec"));
     submit_init(&submission, invocation, "POST", SLICE("/v1/apply"));
-    emit_init(&emit, &submission.body, false);
-    emit_object(&emit);
-    emit_key(&emit, "objects");
-    emit_array(&emit);
-    value_emit(&emit, response.root);
-    emit_array_end(&emit);
-    write_condition(&emit, kind, invocation->arguments[1], &response);
-    write_message(&emit, invocation);
-    emit_object_end(&emit);
+    json_writer_init(&writer, &submission.body, false);
+    json_write_object(&writer);
+    json_write_key(&writer, "objects");
+    json_write_array(&writer);
+    value_emit(&writer, response.root);
+    json_write_array_end(&writer);
+    write_condition(&writer, kind, invocation->arguments[1], &response);
+    write_message(&writer, invocation);
+    json_write_object_end(&writer);
     if (submit_send(&submission, &applied, &exit_code) == GW_OK) {
         *ret_again = applied.status == 412 && !is_last;
         if (*ret_again)
-            answer_free(&applied);
+            admin_reply_free(&applied);
         else
             exit_code = submit_report(&submission, &applied);
     }
     submit_deinit(&submission);
-    answer_free(&response);
+    admin_reply_free(&response);
     return exit_code;
 }
 
@@ -118,7 +118,7 @@ static int run_patch(struct invocation *invocation)
     struct buffer path;
     struct arena arena;
     struct submission submission;
-    struct emit emit;
+    struct json_writer writer;
     int exit_code = kind == KIND_NONE ? fail_kind(invocation->arguments[0])
                                       : submit_check_options(invocation);
 
@@ -141,8 +141,8 @@ static int run_patch(struct invocation *invocation)
     submit_init(&submission, invocation, "PATCH", buffer_slice(&path));
     if (message != NULL)
         submit_add_query(&submission, "message", slice_from_string(message));
-    emit_init(&emit, &submission.body, false);
-    value_emit(&emit, value);
+    json_writer_init(&writer, &submission.body, false);
+    value_emit(&writer, value);
     arena_deinit(&arena);
     exit_code = submit_run(&submission);
     submit_deinit(&submission);
@@ -158,7 +158,7 @@ static bool make_file(char *path, size_t size, const struct value *root, enum ki
     struct buffer text;
 
     snprintf(path, size, "%s/gwctl-%s-XXXXXX.yaml",
-             folder != NULL && folder[0] != '\0' ? folder : "/tmp", kind_word(kind));
+             folder != NULL && folder[0] != '\0' ? folder : "/tmp", kind_key(kind));
     int fd = mkstemps(path, 5);
     if (fd < 0)
         return false;
@@ -205,11 +205,11 @@ static bool is_untouched(const struct files *files, enum kind kind,
 
 /* Checks the edited file and submits it. */
 static int send_edited(const struct invocation *invocation, struct files *files,
-                       enum kind kind, const struct answer *response)
+                       enum kind kind, const struct admin_reply *response)
 {
     const char *name = invocation->arguments[1];
     struct submission submission;
-    struct emit emit;
+    struct json_writer writer;
 
     if (diagnostics_failed(&files->diagnostics)) {
         files_check_alone(files);
@@ -222,11 +222,11 @@ static int send_edited(const struct invocation *invocation, struct files *files,
                     "the edited file must hold exactly one object, %s/%s", kind_name(kind),
                     name);
     submit_init(&submission, invocation, "POST", SLICE("/v1/apply"));
-    emit_init(&emit, &submission.body, false);
-    source_emit_objects(&emit, &files->source);
-    write_condition(&emit, kind, name, response);
-    write_message(&emit, invocation);
-    emit_object_end(&emit);
+    json_writer_init(&writer, &submission.body, false);
+    source_emit_objects(&writer, &files->source);
+    write_condition(&writer, kind, name, response);
+    write_message(&writer, invocation);
+    json_write_object_end(&writer);
     files->diagnostics.count = 0;
     files->diagnostics.warnings = 0;
     submission.files = files;
@@ -238,7 +238,7 @@ static int send_edited(const struct invocation *invocation, struct files *files,
 static int run_edit(struct invocation *invocation)
 {
     enum kind kind = kind_by_name(slice_from_string(invocation->arguments[0]));
-    struct answer response;
+    struct admin_reply response;
     struct files files;
     char path[1024];
     int exit_code = kind == KIND_NONE ? fail_kind(invocation->arguments[0])
@@ -249,25 +249,25 @@ static int run_edit(struct invocation *invocation)
     if (exit_code != EXIT_OK)
         return exit_code;
     if (!make_file(path, sizeof path, response.root, kind)) {
-        answer_free(&response);
+        admin_reply_free(&response);
         return fail(GW_FAILED, "set TMPDIR to a writable directory with free space",
                     "%s: %s", path, strerror(errno));
     }
     exit_code = run_editor(path);
     if (exit_code != EXIT_OK) {
         unlink(path);
-        answer_free(&response);
+        admin_reply_free(&response);
         return exit_code;
     }
     exit_code = files_open_one(&files, path);
     if (exit_code == EXIT_OK && is_untouched(&files, kind, response.root)) {
         if (!invocation->quiet)
-            printf("%s/%s unchanged\n", kind_word(kind), invocation->arguments[1]);
+            printf("%s/%s unchanged\n", kind_key(kind), invocation->arguments[1]);
     } else if (exit_code == EXIT_OK) {
         exit_code = send_edited(invocation, &files, kind, &response);
     }
     files_close(&files);
-    answer_free(&response);
+    admin_reply_free(&response);
     if (exit_code == EXIT_OK || exit_code == EXIT_TIMEOUT)
         unlink(path);
     else

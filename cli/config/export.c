@@ -14,7 +14,7 @@ static int add_record(void *owner, const struct value *item, struct resource *re
 {
     struct buffer *records = owner;
 
-    buffer_printf(records, "%s-%.*s.yaml", kind_word(resource->kind),
+    buffer_printf(records, "%s-%.*s.yaml", kind_key(resource->kind),
                   SLICE_ARG(resource->name));
     buffer_append_byte(records, '\0');
     output_yaml_text(records, item);
@@ -22,7 +22,7 @@ static int add_record(void *owner, const struct value *item, struct resource *re
     return EXIT_OK;
 }
 
-static int take_page(void *records, const struct answer *page, bool is_first)
+static int take_page(void *records, const struct admin_reply *page, bool is_first)
 {
     if (is_first)
         buffer_reset(records);

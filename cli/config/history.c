@@ -68,15 +68,15 @@ static void print_names(const struct value *items)
 
 /* Adds up to `count` revisions to `whole`, older than those that it has. */
 static int fetch_page(const struct invocation *invocation, enum kind kind, uint64_t count,
-                      struct answer *whole)
+                      struct admin_reply *whole)
 {
     const struct slice before = value_text(whole->root, "before");
     struct buffer target;
-    struct answer page;
+    struct admin_reply page;
 
     buffer_init(&target, 0);
     buffer_printf(&target, "/v1/history?kind=%s&limit=%llu",
-                  kind == KIND_NONE ? "all" : kind_word(kind), (unsigned long long)count);
+                  kind == KIND_NONE ? "all" : kind_key(kind), (unsigned long long)count);
     if (invocation->argument_count > 1) {
         buffer_append_slice(&target, SLICE("&name="));
         target_encode(&target, slice_from_string(invocation->arguments[1]));
@@ -96,7 +96,7 @@ static int fetch_page(const struct invocation *invocation, enum kind kind, uint6
         value_set(page.root, SLICE("revision"),
                   pages_copy(&page.arena, value_get(whole->root, "revision")));
     pages_merge(whole, &page, "items");
-    answer_free(&page);
+    admin_reply_free(&page);
     return EXIT_OK;
 }
 
@@ -104,7 +104,7 @@ static int run_history(struct invocation *invocation)
 {
     const char *limit = option_value(invocation, "--limit");
     uint64_t left = LIMIT_DEFAULT;
-    struct answer response;
+    struct admin_reply response;
     enum kind kind;
     int exit_code = read_kind(invocation, &kind);
 
@@ -115,7 +115,7 @@ static int run_history(struct invocation *invocation)
                     "invalid --limit '%s': expected a number", limit);
     if (left == 0)
         left = UINT64_MAX;
-    answer_init(&response);
+    admin_reply_init(&response);
     do {
         const uint64_t count = left < PAGE_REVISIONS ? left : PAGE_REVISIONS;
         exit_code = fetch_page(invocation, kind, count, &response);
@@ -123,7 +123,7 @@ static int run_history(struct invocation *invocation)
     } while (exit_code == EXIT_OK && left > 0 &&
              value_text(response.root, "before").size > 0);
     if (exit_code != EXIT_OK) {
-        answer_free(&response);
+        admin_reply_free(&response);
         return exit_code;
     }
     if (!output_tree(invocation, response.root)) {
@@ -133,7 +133,7 @@ static int run_history(struct invocation *invocation)
         else
             print_table(items);
     }
-    answer_free(&response);
+    admin_reply_free(&response);
     return EXIT_OK;
 }
 
@@ -142,25 +142,25 @@ static void write_request(struct buffer *body, const struct invocation *invocati
 {
     const char *to = option_value(invocation, "--to");
     const char *message = option_value(invocation, "--message");
-    struct emit emit;
+    struct json_writer writer;
 
-    emit_init(&emit, body, false);
-    emit_object(&emit);
+    json_writer_init(&writer, body, false);
+    json_write_object(&writer);
     if (to != NULL) {
-        emit_key(&emit, "to");
-        emit_cstring(&emit, to);
+        json_write_key(&writer, "to");
+        json_write_cstring(&writer, to);
     }
     if (kind != KIND_NONE) {
-        emit_key(&emit, "kind");
-        emit_cstring(&emit, kind_name(kind));
-        emit_key(&emit, "name");
-        emit_cstring(&emit, invocation->arguments[1]);
+        json_write_key(&writer, "kind");
+        json_write_cstring(&writer, kind_name(kind));
+        json_write_key(&writer, "name");
+        json_write_cstring(&writer, invocation->arguments[1]);
     }
     if (message != NULL) {
-        emit_key(&emit, "message");
-        emit_cstring(&emit, message);
+        json_write_key(&writer, "message");
+        json_write_cstring(&writer, message);
     }
-    emit_object_end(&emit);
+    json_write_object_end(&writer);
 }
 
 static int run_rollback(struct invocation *invocation)

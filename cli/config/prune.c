@@ -34,7 +34,7 @@ int prune_selector(const struct invocation *invocation, const char **ret_selecto
     return EXIT_OK;
 }
 
-static int check_page(void *owner, const struct answer *page, bool is_first)
+static int check_page(void *owner, const struct admin_reply *page, bool is_first)
 {
     const struct guard *guard = owner;
 
@@ -118,7 +118,7 @@ int prune_check_skipped(const struct invocation *invocation, const struct files 
             continue;
         if (name_is_valid(object->name))
             table_put(&guard.defined,
-                      arena_printf(&arena, "%s/%.*s", kind_word(object->kind),
+                      arena_printf(&arena, "%s/%.*s", kind_key(object->kind),
                                    SLICE_ARG(object->name)),
                       object);
         else

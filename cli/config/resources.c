@@ -12,7 +12,7 @@
 
 /* `revision` NULL: the current one. */
 static int fetch(const struct invocation *invocation, enum kind kind, const char *name,
-                 const char *revision, struct answer *ret_response)
+                 const char *revision, struct admin_reply *ret_response)
 {
     struct buffer target;
     char separator = '?';
@@ -65,7 +65,8 @@ static int read_name(const struct invocation *invocation, int index, enum kind *
 }
 
 /* Prints the revision and age of a stale response. */
-static void print_stale(const struct invocation *invocation, const struct answer *response)
+static void print_stale(const struct invocation *invocation,
+                        const struct admin_reply *response)
 {
     char age[24];
 
@@ -125,7 +126,7 @@ static int print_objects(const struct invocation *invocation, const struct value
                         SLICE_ARG(value_text(item, "kind")));
     if (invocation->output == OUTPUT_NAME) {
         for (const struct value *item = first; item != NULL; item = item->next)
-            printf("%s/%.*s\n", kind_word(kind_by_name(value_text(item, "kind"))),
+            printf("%s/%.*s\n", kind_key(kind_by_name(value_text(item, "kind"))),
                    SLICE_ARG(value_text(value_get(item, "metadata"), "name")));
         return EXIT_OK;
     }
@@ -136,7 +137,7 @@ static int print_objects(const struct invocation *invocation, const struct value
     return EXIT_OK;
 }
 
-static int fetch_list(const struct invocation *invocation, struct answer *ret_response)
+static int fetch_list(const struct invocation *invocation, struct admin_reply *ret_response)
 {
     const char *word = invocation->arguments[0];
     const struct pages_query query = {
@@ -151,22 +152,23 @@ static int fetch_list(const struct invocation *invocation, struct answer *ret_re
 }
 
 /* The objects of the arguments, all as of one revision, in the shape of a list. */
-static int fetch_named(const struct invocation *invocation, struct answer *ret_response)
+static int fetch_named(const struct invocation *invocation,
+                       struct admin_reply *ret_response)
 {
     const char *revision = option_value(invocation, "--revision"), *name;
     struct arena *arena = &ret_response->arena;
     int exit_code = EXIT_OK;
-    struct answer one;
+    struct admin_reply one;
     enum kind kind;
 
-    answer_init(ret_response);
+    admin_reply_init(ret_response);
     struct value *items = value_new(arena, VALUE_LIST);
     for (int i = first_name(invocation); i < invocation->argument_count; i++) {
         exit_code = read_name(invocation, i, &kind, &name);
         if (exit_code == EXIT_OK)
             exit_code = fetch(invocation, kind, name, revision, &one);
         if (exit_code != EXIT_OK) {
-            answer_free(ret_response);
+            admin_reply_free(ret_response);
             return exit_code;
         }
         value_append(items, pages_copy(arena, one.root));
@@ -174,7 +176,7 @@ static int fetch_named(const struct invocation *invocation, struct answer *ret_r
         memcpy(ret_response->lag, one.lag, sizeof one.lag);
         if (revision == NULL && one.revision[0] != '\0')
             revision = ret_response->revision;
-        answer_free(&one);
+        admin_reply_free(&one);
     }
     struct value *stale =
         value_scalar(arena, invocation->stale ? SLICE("true") : SLICE("false"), false);
@@ -190,7 +192,7 @@ static int fetch_named(const struct invocation *invocation, struct answer *ret_r
 static int run_get(struct invocation *invocation)
 {
     const int name_count = invocation->argument_count - first_name(invocation);
-    struct answer response;
+    struct admin_reply response;
 
     if (name_count > 0 && option_value(invocation, "--selector") != NULL)
         failure_warn("--selector has no effect when a name is given");
@@ -206,14 +208,14 @@ static int run_get(struct invocation *invocation)
         else
             exit_code = print_objects(invocation, first);
     }
-    answer_free(&response);
+    admin_reply_free(&response);
     return exit_code;
 }
 
 static int run_describe(struct invocation *invocation)
 {
     enum kind kind = kind_by_name(slice_from_string(invocation->arguments[0]));
-    struct answer response;
+    struct admin_reply response;
 
     if (kind == KIND_NONE)
         return fail_kind(invocation->arguments[0]);
@@ -236,7 +238,7 @@ static int run_describe(struct invocation *invocation)
             output_yaml(spec);
         describe_print_status(value_get(response.root, "status"));
     }
-    answer_free(&response);
+    admin_reply_free(&response);
     return exit_code;
 }
 
@@ -244,31 +246,31 @@ static int run_describe(struct invocation *invocation)
 static int write_deletes(struct buffer *body, const struct invocation *invocation)
 {
     const char *message = option_value(invocation, "--message");
-    struct emit emit;
+    struct json_writer writer;
 
-    emit_init(&emit, body, false);
-    emit_object(&emit);
-    emit_key(&emit, "delete");
-    emit_array(&emit);
+    json_writer_init(&writer, body, false);
+    json_write_object(&writer);
+    json_write_key(&writer, "delete");
+    json_write_array(&writer);
     for (int i = first_name(invocation); i < invocation->argument_count; i++) {
         const char *name;
         enum kind kind;
         const int exit_code = read_name(invocation, i, &kind, &name);
         if (exit_code != EXIT_OK)
             return exit_code;
-        emit_object(&emit);
-        emit_key(&emit, "kind");
-        emit_cstring(&emit, kind_name(kind));
-        emit_key(&emit, "name");
-        emit_cstring(&emit, name);
-        emit_object_end(&emit);
+        json_write_object(&writer);
+        json_write_key(&writer, "kind");
+        json_write_cstring(&writer, kind_name(kind));
+        json_write_key(&writer, "name");
+        json_write_cstring(&writer, name);
+        json_write_object_end(&writer);
     }
-    emit_array_end(&emit);
+    json_write_array_end(&writer);
     if (message != NULL) {
-        emit_key(&emit, "message");
-        emit_cstring(&emit, message);
+        json_write_key(&writer, "message");
+        json_write_cstring(&writer, message);
     }
-    emit_object_end(&emit);
+    json_write_object_end(&writer);
     return EXIT_OK;
 }
 

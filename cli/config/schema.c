@@ -25,12 +25,12 @@ static enum result print_json_schema(const struct invocation *invocation, enum k
 {
     struct buffer text;
     struct arena arena;
-    struct emit emit;
+    struct json_writer writer;
 
     buffer_init(&text, 0);
     arena_init(&arena, 0, 0);
-    emit_init(&emit, &text, false);
-    if (schema_json_write(&emit, kind, path, err) == GW_OK)
+    json_writer_init(&writer, &text, false);
+    if (schema_json_write(&writer, kind, path, err) == GW_OK)
         output_tree(invocation, json_read(&arena, buffer_slice(&text), err));
     arena_deinit(&arena);
     buffer_deinit(&text);

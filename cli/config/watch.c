@@ -58,7 +58,7 @@ static void print_event(const struct watching *watching, struct slice line)
     } else if (event != NULL && kind != KIND_NONE) {
         if (invocation->output != OUTPUT_NAME)
             printf("%.*s ", SLICE_ARG(value_text(event, "revision")));
-        printf("%s/%.*s", kind_word(kind), SLICE_ARG(name));
+        printf("%s/%.*s", kind_key(kind), SLICE_ARG(name));
         if (invocation->output != OUTPUT_NAME)
             printf(" %.*s", SLICE_ARG(value_text(event, "action")));
         if (invocation->output == OUTPUT_WIDE)
@@ -124,7 +124,7 @@ static bool on_piece(void *owner, struct slice piece, struct error *err)
 
 /* Once a watch has started, only a definite rejection ends it. */
 static bool should_reconnect(const struct watching *watching, enum result result,
-                             const struct answer *response)
+                             const struct admin_reply *response)
 {
     if (!watching->has_begun)
         return false;
@@ -133,13 +133,13 @@ static bool should_reconnect(const struct watching *watching, enum result result
 }
 
 static int follow(struct watching *watching, struct client *client,
-                  const struct call *request)
+                  const struct admin_request *request)
 {
     const struct invocation *invocation = watching->invocation;
     unsigned pause_ms = PAUSE_MS;
 
     for (;;) {
-        struct answer response;
+        struct admin_reply response;
         struct error err = ERROR_NONE;
         uint64_t began_ms = time_monotonic_ms();
         enum result result = client_follow(client, request, &response, &err);
@@ -149,11 +149,11 @@ static int follow(struct watching *watching, struct client *client,
             int exit_code = result == GW_OK ? response_fail(invocation, &response)
                                             : fail_error(&err, "gwctl context list");
             if (result == GW_OK)
-                answer_free(&response);
+                admin_reply_free(&response);
             return exit_code;
         }
         if (result == GW_OK)
-            answer_free(&response);
+            admin_reply_free(&response);
         if (!watching->is_lost && !invocation->quiet)
             fprintf(stderr, "connection lost after revision %s: reconnecting\n",
                     watching->id);
@@ -191,13 +191,13 @@ static int run_watch(struct invocation *invocation)
     buffer_init(&watching.events, 0);
     buffer_init(&target, 0);
     buffer_printf(&target, "/v1/watch?kind=%s%s",
-                  kind == KIND_NONE ? "all" : kind_word(kind),
+                  kind == KIND_NONE ? "all" : kind_key(kind),
                   invocation->stale ? "&consistency=stale" : "");
-    const struct call request = {.method = "GET",
-                                 .target = buffer_slice(&target),
-                                 .taker = &taker,
-                                 .idle_ms = SILENCE_MS,
-                                 .after = watching.id};
+    const struct admin_request request = {.method = "GET",
+                                          .target = buffer_slice(&target),
+                                          .taker = &taker,
+                                          .idle_ms = SILENCE_MS,
+                                          .after = watching.id};
     exit_code = follow(&watching, client, &request);
     client_close(client);
     buffer_deinit(&target);

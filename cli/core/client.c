@@ -221,14 +221,14 @@ void target_at_node(struct buffer *target, const char *path, const char *node)
 
 void target_object(struct buffer *target, enum kind kind, const char *name)
 {
-    buffer_printf(target, "/v1/resources/%s", kind_word(kind));
+    buffer_printf(target, "/v1/resources/%s", kind_key(kind));
     if (name == NULL)
         return;
     buffer_append_byte(target, '/');
     target_encode(target, slice_from_string(name));
 }
 
-static bool is_outcome_unknown(const struct answer *response)
+static bool is_outcome_unknown(const struct admin_reply *response)
 {
     if (response->status != 504)
         return false;
@@ -239,8 +239,9 @@ static bool is_outcome_unknown(const struct answer *response)
  * request and never responds must leave time for the others. Each gets at least the time
  * that a node needs to report a problem, but at most half of the remaining time for that
  * reason. */
-static struct call_deadlines next_deadlines(const struct call *request, uint64_t now_ms,
-                                            uint64_t deadline_ms, size_t left)
+static struct admin_request_deadlines next_deadlines(const struct admin_request *request,
+                                                     uint64_t now_ms, uint64_t deadline_ms,
+                                                     size_t left)
 {
     uint64_t rest_ms = deadline_ms > now_ms ? deadline_ms - now_ms : 0;
     uint64_t fair_ms = rest_ms / left,
@@ -249,15 +250,16 @@ static struct call_deadlines next_deadlines(const struct call *request, uint64_t
     uint64_t hold_ms =
         request->hold_ms + (request->body.size > LARGE_BODY ? (uint64_t)LARGE_HOLD_MS : 0);
 
-    return (struct call_deadlines){
+    return (struct admin_request_deadlines){
         .connected_ms = now_ms + share_ms,
         .begun_ms = now_ms + (hold_ms < rest_ms - share_ms ? share_ms + hold_ms : rest_ms),
         .whole_ms = now_ms + rest_ms};
 }
 
-static struct call add_token(const struct client *client, const struct call *request)
+static struct admin_request add_token(const struct client *client,
+                                      const struct admin_request *request)
 {
-    struct call with_token = *request;
+    struct admin_request with_token = *request;
 
     with_token.token = client->token;
     return with_token;
@@ -265,17 +267,19 @@ static struct call add_token(const struct client *client, const struct call *req
 
 /* Over TLS the handshake checks the cluster. A socket has no such check. */
 static enum result check_cluster(const struct client *client, struct slice endpoint,
-                                 const struct call_deadlines *deadlines, struct error *err)
+                                 const struct admin_request_deadlines *deadlines,
+                                 struct error *err)
 {
-    const struct call request = {.method = "GET", .target = SLICE("/v1/cluster/status")};
-    struct answer status;
+    const struct admin_request request = {.method = "GET",
+                                          .target = SLICE("/v1/cluster/status")};
+    struct admin_reply status;
     bool was_sent;
 
     if (client->cluster_id.size == 0 || !slice_starts_with(endpoint, SLICE("unix:")))
         return GW_OK;
-    answer_init(&status);
-    enum result result =
-        call_run(&request, endpoint, NULL, NULL, deadlines, &status, &was_sent, err);
+    admin_reply_init(&status);
+    enum result result = admin_request_run(&request, endpoint, NULL, NULL, deadlines,
+                                           &status, &was_sent, err);
     if (result == GW_OK) {
         const struct slice id = value_text(
             json_read(&status.arena, buffer_slice(&status.body), err), "clusterId");
@@ -288,28 +292,29 @@ static enum result check_cluster(const struct client *client, struct slice endpo
                           SLICE_ARG(endpoint), SLICE_ARG(id),
                           SLICE_ARG(client->context_name), SLICE_ARG(client->cluster_id));
     }
-    answer_free(&status);
+    admin_reply_free(&status);
     return result;
 }
 
-static enum result try_endpoint(const struct client *client, const struct call *request,
-                                struct slice endpoint, const char *request_id,
-                                const struct call_deadlines *deadlines,
-                                struct answer *response, bool *ret_was_sent,
+static enum result try_endpoint(const struct client *client,
+                                const struct admin_request *request, struct slice endpoint,
+                                const char *request_id,
+                                const struct admin_request_deadlines *deadlines,
+                                struct admin_reply *response, bool *ret_was_sent,
                                 struct error *err)
 {
     const enum result result = check_cluster(client, endpoint, deadlines, err);
 
     *ret_was_sent = false;
     return result != GW_OK ? result
-                           : call_run(request, endpoint, client->tls, request_id, deadlines,
-                                      response, ret_was_sent, err);
+                           : admin_request_run(request, endpoint, client->tls, request_id,
+                                               deadlines, response, ret_was_sent, err);
 }
 
 int client_context(const struct invocation *invocation, struct arena *arena,
                    struct context *ret_context, struct error *ret_why_not)
 {
-    struct answer status;
+    struct admin_reply status;
 
     if (context_load(invocation->context, arena, ret_context, ret_why_not) != GW_OK ||
         invocation->endpoints == NULL)
@@ -324,23 +329,24 @@ int client_context(const struct invocation *invocation, struct arena *arena,
                   "cluster '%.*s'",
                   SLICE_ARG(ret_context->name), SLICE_ARG(ret_context->cluster_id),
                   invocation->endpoints, SLICE_ARG(id));
-    answer_free(&status);
+    admin_reply_free(&status);
     return EXIT_OK;
 }
 
 /* Frees the response. */
-static enum result reject_body(const struct call *request, struct answer *response,
-                               const char *cause, struct error *err)
+static enum result reject_body(const struct admin_request *request,
+                               struct admin_reply *response, const char *cause,
+                               struct error *err)
 {
-    answer_free(response);
+    admin_reply_free(response);
     return error_set(
         err, GW_FAILED, "cannot read the response%s: %s",
         strcmp(request->method, "GET") == 0 ? "" : ", although it reports success", cause);
 }
 
 /* A body need not be JSON, but one that starts as JSON must be complete. */
-static enum result parse_body(const struct call *request, struct answer *response,
-                              struct error *err)
+static enum result parse_body(const struct admin_request *request,
+                              struct admin_reply *response, struct error *err)
 {
     const struct slice body = buffer_slice(&response->body);
     struct error cause = ERROR_NONE;
@@ -353,19 +359,19 @@ static enum result parse_body(const struct call *request, struct answer *respons
 }
 
 /* Tries the endpoints in turn. `request_id` is NULL for a read. */
-static enum result try_endpoints(struct client *client, const struct call *request,
+static enum result try_endpoints(struct client *client, const struct admin_request *request,
                                  const char *request_id, uint64_t deadline_ms,
-                                 struct answer *ret_response, struct error *err)
+                                 struct admin_reply *ret_response, struct error *err)
 {
     bool may_have_run = false;
 
     for (;;) {
         for (size_t i = 0; i < client->endpoint_count; i++) {
-            const struct call_deadlines deadlines = next_deadlines(
+            const struct admin_request_deadlines deadlines = next_deadlines(
                 request, time_monotonic_ms(), deadline_ms, client->endpoint_count - i);
             bool was_sent;
             err->code = GW_OK;
-            answer_init(ret_response);
+            admin_reply_init(ret_response);
             ret_response->taker = request->taker;
             enum result result =
                 try_endpoint(client, request, client->endpoints[i], request_id, &deadlines,
@@ -378,7 +384,7 @@ static enum result try_endpoints(struct client *client, const struct call *reque
             if (result == GW_OK && !is_outcome_unknown(ret_response))
                 return parse_body(request, ret_response, err);
             may_have_run = may_have_run || (was_sent && request_id != NULL);
-            answer_free(ret_response);
+            admin_reply_free(ret_response);
         }
         /* Fail at once if nothing was sent. If a write was sent without a response, retry
          * it under the same request id. */
@@ -394,16 +400,16 @@ static enum result try_endpoints(struct client *client, const struct call *reque
     return err->code;
 }
 
-static bool is_no_quorum(const struct answer *response)
+static bool is_no_quorum(const struct admin_reply *response)
 {
     return response->status == 503 &&
-           result_from_word(value_text(response->root, "code")) == GW_NO_QUORUM;
+           result_from_name(value_text(response->root, "code")) == GW_NO_QUORUM;
 }
 
-enum result client_request(struct client *client, const struct call *original,
-                           struct answer *ret_response, struct error *err)
+enum result client_request(struct client *client, const struct admin_request *original,
+                           struct admin_reply *ret_response, struct error *err)
 {
-    const struct call request = add_token(client, original);
+    const struct admin_request request = add_token(client, original);
     const uint64_t deadline_ms = time_monotonic_ms() + client->timeout_ms;
     const bool is_write =
         strcmp(request.method, "GET") != 0 && strcmp(request.method, "HEAD") != 0;
@@ -423,13 +429,13 @@ enum result client_request(struct client *client, const struct call *original,
         if (result != GW_OK || !client->retries_no_quorum || !is_no_quorum(ret_response) ||
             time_monotonic_ms() + 2 * (uint64_t)SHARE_LEAST_MS >= deadline_ms)
             return result;
-        answer_free(ret_response);
+        admin_reply_free(ret_response);
         progress_pause(200 * 1000, "no quorum: retrying");
     }
 }
 
-enum result client_request_json(struct client *client, const struct call *request,
-                                struct answer *ret_response, struct error *err)
+enum result client_request_json(struct client *client, const struct admin_request *request,
+                                struct admin_reply *ret_response, struct error *err)
 {
     const enum result result = client_request(client, request, ret_response, err);
 
@@ -440,23 +446,24 @@ enum result client_request_json(struct client *client, const struct call *reques
 }
 
 /* Another node may not have this one's problem: overload, no leader or a shutdown. */
-static bool should_try_next(const struct answer *response)
+static bool should_try_next(const struct admin_reply *response)
 {
     return response->status == 429 || response->status >= 500;
 }
 
-enum result client_follow(struct client *client, const struct call *original,
-                          struct answer *ret_response, struct error *err)
+enum result client_follow(struct client *client, const struct admin_request *original,
+                          struct admin_reply *ret_response, struct error *err)
 {
-    const struct call with_token = add_token(client, original), *request = &with_token;
+    const struct admin_request with_token = add_token(client, original),
+                               *request = &with_token;
 
     for (size_t i = 0; i < client->endpoint_count; i++) {
         struct slice endpoint = client->endpoints[client->first];
         const uint64_t by_ms = time_monotonic_ms() + client->timeout_ms;
-        const struct call_deadlines deadlines = {by_ms, by_ms, by_ms};
+        const struct admin_request_deadlines deadlines = {by_ms, by_ms, by_ms};
         bool was_sent;
         *err = ERROR_NONE;
-        answer_init(ret_response);
+        admin_reply_init(ret_response);
         ret_response->taker = request->taker;
         enum result result = try_endpoint(client, request, endpoint, NULL, &deadlines,
                                           ret_response, &was_sent, err);
@@ -474,15 +481,16 @@ enum result client_follow(struct client *client, const struct call *original,
             return GW_OK;
         }
         bool is_refused = ret_response->is_refused;
-        answer_free(ret_response);
+        admin_reply_free(ret_response);
         if (is_refused)
             break;
     }
     return err->code;
 }
 
-static int send_checked(const struct invocation *invocation, const struct call *request,
-                        const char *next, struct answer *ret_response)
+static int send_checked(const struct invocation *invocation,
+                        const struct admin_request *request, const char *next,
+                        struct admin_reply *ret_response)
 {
     struct client *client;
     struct error err = ERROR_NONE;
@@ -494,51 +502,54 @@ static int send_checked(const struct invocation *invocation, const struct call *
         exit_code = fail_error(&err, next);
     } else if (ret_response->status >= 300) {
         exit_code = response_fail(invocation, ret_response);
-        answer_free(ret_response);
+        admin_reply_free(ret_response);
     }
     client_close(client);
     return exit_code;
 }
 
 int client_get(const struct invocation *invocation, struct slice target,
-               struct answer *ret_response)
+               struct admin_reply *ret_response)
 {
-    return send_checked(invocation, &(struct call){.method = "GET", .target = target},
+    return send_checked(invocation,
+                        &(struct admin_request){.method = "GET", .target = target},
                         CLIENT_UNREACHABLE_ADVICE, ret_response);
 }
 
 int client_list(const struct invocation *invocation, enum kind kind,
-                struct answer *ret_response)
+                struct admin_reply *ret_response)
 {
     return pages_collect(invocation, &(struct pages_query){.kind = kind}, ret_response);
 }
 
 int client_post(struct invocation *invocation, struct slice target, struct slice body,
-                struct answer *ret_response)
+                struct admin_reply *ret_response)
 {
-    return send_checked(invocation,
-                        &(struct call){.method = "POST", .target = target, .body = body},
-                        "gwctl cluster status", ret_response);
+    return send_checked(
+        invocation,
+        &(struct admin_request){.method = "POST", .target = target, .body = body},
+        "gwctl cluster status", ret_response);
 }
 
 int client_delete(struct invocation *invocation, const char *path, const char *name)
 {
     struct buffer target;
-    struct answer response;
+    struct admin_reply response;
 
     buffer_init(&target, 0);
     buffer_append_slice(&target, slice_from_string(path));
     target_encode(&target, slice_from_string(name));
     int exit_code = send_checked(
-        invocation, &(struct call){.method = "DELETE", .target = buffer_slice(&target)},
+        invocation,
+        &(struct admin_request){.method = "DELETE", .target = buffer_slice(&target)},
         "gwctl cluster status", &response);
     buffer_deinit(&target);
     if (exit_code == EXIT_OK)
-        answer_free(&response);
+        admin_reply_free(&response);
     return exit_code;
 }
 
-void response_print_age(const struct answer *response, FILE *out)
+void response_print_age(const struct admin_reply *response, FILE *out)
 {
     char age[24];
 

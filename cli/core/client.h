@@ -35,36 +35,36 @@ int client_context(const struct invocation *invocation, struct arena *arena,
                    struct context *ret_context, struct error *ret_why_not);
 
 /* Sends a request. Returns GW_OK if there is a response, whatever its status. */
-enum result client_request(struct client *client, const struct call *request,
-                           struct answer *ret_response, struct error *err);
+enum result client_request(struct client *client, const struct admin_request *request,
+                           struct admin_reply *ret_response, struct error *err);
 /* Like client_request(), but fails if a successful response is not a JSON object. */
-enum result client_request_json(struct client *client, const struct call *request,
-                                struct answer *ret_response, struct error *err);
+enum result client_request_json(struct client *client, const struct admin_request *request,
+                                struct admin_reply *ret_response, struct error *err);
 /* Like client_request(), for a streaming response. If the stream breaks or an endpoint is
  * temporarily unavailable, tries the next endpoint, each once, and rereads the request's
  * `after`. Returns GW_OK if the stream ended or was rejected. The next call starts at the
  * following endpoint. */
-enum result client_follow(struct client *client, const struct call *request,
-                          struct answer *ret_response, struct error *err);
+enum result client_follow(struct client *client, const struct admin_request *request,
+                          struct admin_reply *ret_response, struct error *err);
 /* Prints the problem document of an error response: as JSON with -o json, else as a message
  * with the next step. Returns the exit code. */
-int response_fail(const struct invocation *invocation, const struct answer *response);
+int response_fail(const struct invocation *invocation, const struct admin_reply *response);
 /* The exit code that response_fail() returns. */
-int response_exit_code(const struct answer *response);
+int response_exit_code(const struct admin_reply *response);
 /* Prints the revision and age of a stale response on one line. Prints nothing for
  * others. */
-void response_print_age(const struct answer *response, FILE *out);
+void response_print_age(const struct admin_reply *response, FILE *out);
 
 /* Opens a client, sends a GET and prints any error. On EXIT_OK the caller frees the
  * response. */
 int client_get(const struct invocation *invocation, struct slice target,
-               struct answer *ret_response);
+               struct admin_reply *ret_response);
 /* Like client_get(), for all objects of a kind (pages.h). Honours --stale. */
 int client_list(const struct invocation *invocation, enum kind kind,
-                struct answer *ret_response);
+                struct admin_reply *ret_response);
 /* Like client_get(), for a POST. */
 int client_post(struct invocation *invocation, struct slice target, struct slice body,
-                struct answer *ret_response);
+                struct admin_reply *ret_response);
 /* Sends a DELETE for `name` under `path`, which ends with a slash. Returns an exit code. */
 int client_delete(struct invocation *invocation, const char *path, const char *name);
 /* Appends text to a target, percent-encoded. */

@@ -87,7 +87,7 @@ static int exit_of_status(int status)
     }
 }
 
-int response_exit_code(const struct answer *response)
+int response_exit_code(const struct admin_reply *response)
 {
     const struct slice code = value_text(response->root, "code");
 
@@ -99,7 +99,7 @@ int response_exit_code(const struct answer *response)
     return exit_of_status(response->status);
 }
 
-int response_fail(const struct invocation *invocation, const struct answer *response)
+int response_fail(const struct invocation *invocation, const struct admin_reply *response)
 {
     struct slice code = value_text(response->root, "code");
     struct slice detail = value_text(response->root, "detail");

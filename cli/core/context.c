@@ -175,12 +175,12 @@ enum result context_load(const char *name, struct arena *arena, struct context *
     return result;
 }
 
-static void emit_given(struct emit *emit, const char *key, struct slice text)
+static void emit_given(struct json_writer *writer, const char *key, struct slice text)
 {
     if (text.size == 0)
         return;
-    emit_key(emit, key);
-    emit_string(emit, text);
+    json_write_key(writer, key);
+    json_write_string(writer, text);
 }
 
 /* Formats the context with other endpoints. Those may differ from the addresses that the
@@ -189,28 +189,28 @@ static enum result with_endpoints(const struct context *context, struct slice en
                                   struct buffer *out, struct error *err)
 {
     struct slice rest = endpoints, endpoint;
-    struct emit emit;
+    struct json_writer writer;
 
-    emit_init(&emit, out, true);
-    emit_object(&emit);
-    emit_key(&emit, "clusterId");
-    emit_string(&emit, context->cluster_id);
+    json_writer_init(&writer, out, true);
+    json_write_object(&writer);
+    json_write_key(&writer, "clusterId");
+    json_write_string(&writer, context->cluster_id);
     if (context->cluster_name.size > 0) {
-        emit_key(&emit, "clusterName");
-        emit_string(&emit, context->cluster_name);
+        json_write_key(&writer, "clusterName");
+        json_write_string(&writer, context->cluster_name);
     }
-    emit_key(&emit, "endpoints");
-    emit_array(&emit);
+    json_write_key(&writer, "endpoints");
+    json_write_array(&writer);
     while (rest.size > 0 && slice_next(&rest, ',', &endpoint))
-        emit_string(&emit, slice_trim(endpoint));
-    emit_array_end(&emit);
-    emit_key(&emit, "ca");
-    emit_string(&emit, context->ca);
-    emit_given(&emit, "certificate", context->certificate);
-    emit_given(&emit, "key", context->key);
-    emit_given(&emit, "admin", context->admin);
-    emit_given(&emit, "token", context->token);
-    emit_object_end(&emit);
+        json_write_string(&writer, slice_trim(endpoint));
+    json_write_array_end(&writer);
+    json_write_key(&writer, "ca");
+    json_write_string(&writer, context->ca);
+    emit_given(&writer, "certificate", context->certificate);
+    emit_given(&writer, "key", context->key);
+    emit_given(&writer, "admin", context->admin);
+    emit_given(&writer, "token", context->token);
+    json_write_object_end(&writer);
     buffer_append_byte(out, '\n');
     return out->failed ? error_set(err, GW_NO_MEMORY, "out of memory") : GW_OK;
 }

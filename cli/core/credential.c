@@ -36,18 +36,18 @@ void credential_wipe(struct credential *credential)
     random_wipe(credential, sizeof *credential);
 }
 
-void credential_emit(struct emit *emit, const struct credential *credential)
+void credential_emit(struct json_writer *writer, const struct credential *credential)
 {
-    emit_object(emit);
-    emit_key(emit, "id");
-    emit_cstring(emit, credential->id);
-    emit_key(emit, "sha256");
-    emit_cstring(emit, credential->sha256);
+    json_write_object(writer);
+    json_write_key(writer, "id");
+    json_write_cstring(writer, credential->id);
+    json_write_key(writer, "sha256");
+    json_write_cstring(writer, credential->sha256);
     if (credential->expires[0] != '\0') {
-        emit_key(emit, "expires");
-        emit_cstring(emit, credential->expires);
+        json_write_key(writer, "expires");
+        json_write_cstring(writer, credential->expires);
     }
-    emit_object_end(emit);
+    json_write_object_end(writer);
 }
 
 bool credential_duration(const struct invocation *invocation, const char *option,
@@ -64,7 +64,7 @@ bool credential_duration(const struct invocation *invocation, const char *option
 }
 
 int credential_get(const struct invocation *invocation, enum kind kind, const char *name,
-                   struct answer *ret_response)
+                   struct admin_reply *ret_response)
 {
     struct buffer target;
 
@@ -78,7 +78,7 @@ int credential_get(const struct invocation *invocation, enum kind kind, const ch
 /* Prints nothing on success: the caller prints the new credential. */
 static int run(struct submission *submission, enum kind kind, const char *name, bool is_new)
 {
-    struct answer response;
+    struct admin_reply response;
     int exit_code;
 
     if (submit_send(submission, &response, &exit_code) != GW_OK)
@@ -90,7 +90,7 @@ static int run(struct submission *submission, enum kind kind, const char *name, 
                                   "%s/%s was changed concurrently", kind_name(kind), name);
     else if (response.status >= 300)
         exit_code = response_fail(submission->invocation, &response);
-    answer_free(&response);
+    admin_reply_free(&response);
     return exit_code;
 }
 
@@ -98,28 +98,28 @@ int credential_create(const struct invocation *invocation, enum kind kind, const
                       struct slice spec, bool is_new)
 {
     struct submission submission;
-    struct emit emit;
+    struct json_writer writer;
 
     submit_init(&submission, invocation, "POST", SLICE("/v1/apply"));
-    emit_init(&emit, &submission.body, false);
-    emit_object(&emit);
-    emit_key(&emit, "objects");
-    emit_array(&emit);
-    submit_emit_object(&emit, kind, name);
-    emit_key(&emit, "spec");
-    emit_raw(&emit, spec);
-    emit_object_end(&emit);
-    emit_array_end(&emit);
+    json_writer_init(&writer, &submission.body, false);
+    json_write_object(&writer);
+    json_write_key(&writer, "objects");
+    json_write_array(&writer);
+    submit_emit_object(&writer, kind, name);
+    json_write_key(&writer, "spec");
+    json_write_raw(&writer, spec);
+    json_write_object_end(&writer);
+    json_write_array_end(&writer);
     if (is_new)
-        submit_emit_precondition(&emit, kind, name, SLICE("0"));
-    emit_object_end(&emit);
+        submit_emit_precondition(&writer, kind, name, SLICE("0"));
+    json_write_object_end(&writer);
     int exit_code = run(&submission, kind, name, is_new);
     submit_deinit(&submission);
     return exit_code;
 }
 
 int credential_patch(const struct invocation *invocation, enum kind kind, const char *name,
-                     const struct answer *before, struct slice spec)
+                     const struct admin_reply *before, struct slice spec)
 {
     struct buffer path;
     struct submission submission;
@@ -141,7 +141,7 @@ void credential_print(const struct invocation *invocation, const char *name,
     struct error ignored = ERROR_NONE;
     struct buffer out;
     struct arena arena;
-    struct emit emit;
+    struct json_writer writer;
 
     if (invocation->output != OUTPUT_JSON && invocation->output != OUTPUT_YAML) {
         printf("%s\n", credential->text);
@@ -154,16 +154,16 @@ void credential_print(const struct invocation *invocation, const char *name,
     }
     arena_init(&arena, 0, 0);
     buffer_init(&out, 0);
-    emit_init(&emit, &out, false);
-    emit_object(&emit);
-    emit_key(&emit, "name");
-    emit_cstring(&emit, name);
-    emit_key(&emit, "id");
-    emit_cstring(&emit, credential->id);
-    emit_key(&emit, word);
-    emit_cstring(&emit, credential->text);
-    emit_text(&emit, "expires", slice_from_string(credential->expires));
-    emit_object_end(&emit);
+    json_writer_init(&writer, &out, false);
+    json_write_object(&writer);
+    json_write_key(&writer, "name");
+    json_write_cstring(&writer, name);
+    json_write_key(&writer, "id");
+    json_write_cstring(&writer, credential->id);
+    json_write_key(&writer, word);
+    json_write_cstring(&writer, credential->text);
+    json_write_text(&writer, "expires", slice_from_string(credential->expires));
+    json_write_object_end(&writer);
     output_tree(invocation, json_read(&arena, buffer_slice(&out), &ignored));
     random_wipe(out.data, out.size);
     buffer_deinit(&out);

@@ -21,7 +21,7 @@ void credential_generate(struct credential *credential, const char *prefix,
                          uint64_t ttl_ms);
 void credential_wipe(struct credential *credential);
 /* Emits {"id", "sha256", "expires"} as an item of a list. */
-void credential_emit(struct emit *emit, const struct credential *credential);
+void credential_emit(struct json_writer *writer, const struct credential *credential);
 /* Reads a duration option, which defaults to `otherwise_ms`. Returns false and sets
  * *ret_exit after printing an error. */
 bool credential_duration(const struct invocation *invocation, const char *option,
@@ -29,13 +29,13 @@ bool credential_duration(const struct invocation *invocation, const char *option
 
 /* Fetches the object. On EXIT_OK the caller frees the response. */
 int credential_get(const struct invocation *invocation, enum kind kind, const char *name,
-                   struct answer *ret_response);
+                   struct admin_reply *ret_response);
 /* Creates or replaces an object; `spec` is JSON. With `is_new`, fails if it exists. */
 int credential_create(const struct invocation *invocation, enum kind kind, const char *name,
                       struct slice spec, bool is_new);
 /* Merges `spec` into the object. Fails if it has changed since `before` was fetched. */
 int credential_patch(const struct invocation *invocation, enum kind kind, const char *name,
-                     const struct answer *before, struct slice spec);
+                     const struct admin_reply *before, struct slice spec);
 
 /* Prints a new secret: alone on stdout, or with its details as JSON or YAML. */
 void credential_print(const struct invocation *invocation, const char *name,

@@ -103,7 +103,7 @@ static int find_token_owner(const struct invocation *invocation, struct slice to
 {
     uint8_t hash[SHA256_DIGEST_LENGTH];
     char hex[2 * sizeof hash + 1];
-    struct answer response;
+    struct admin_reply response;
     const int exit_code = client_list(invocation, KIND_ADMIN, &response);
 
     if (exit_code != EXIT_OK)
@@ -122,7 +122,7 @@ static int find_token_owner(const struct invocation *invocation, struct slice to
                 *ret_admin =
                     arena_copy(arena, value_text(value_get(admin, "metadata"), "name"));
     }
-    answer_free(&response);
+    admin_reply_free(&response);
     return EXIT_OK;
 }
 

@@ -21,7 +21,7 @@ enum result endpoints_check_no_password(struct slice list, struct error *err)
     return GW_OK;
 }
 
-/* Parses as call_run() does. An empty host means this machine. */
+/* Parses as admin_request_run() does. An empty host means this machine. */
 static bool is_https_endpoint(struct slice endpoint)
 {
     struct error ignored = ERROR_NONE;

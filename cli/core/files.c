@@ -87,7 +87,7 @@ struct sealing {
 bool files_seal_key(const struct invocation *invocation, struct seal_target *ret_target,
                     int *ret_exit)
 {
-    struct answer response;
+    struct admin_reply response;
     struct buffer bytes;
 
     *ret_exit = client_get(invocation, SLICE("/v1/cluster/status"), &response);
@@ -104,7 +104,7 @@ bool files_seal_key(const struct invocation *invocation, struct seal_target *ret
         *ret_exit = fail(GW_FAILED, "gwctl cluster status",
                          "the cluster status has no public key to seal secrets with");
     buffer_deinit(&bytes);
-    answer_free(&response);
+    admin_reply_free(&response);
     return exists;
 }
 

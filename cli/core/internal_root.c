@@ -19,7 +19,7 @@ static int fetch_root(const struct invocation *invocation, struct buffer *pem)
 {
     struct chain chain = {{NULL}, 0};
     struct error err = ERROR_NONE;
-    struct answer response;
+    struct admin_reply response;
     int exit_code = client_list(invocation, KIND_CERTIFICATE, &response);
 
     if (exit_code != EXIT_OK)
@@ -38,7 +38,7 @@ static int fetch_root(const struct invocation *invocation, struct buffer *pem)
              certificate_to_pem(chain.items[chain.count - 1], pem, &err) != GW_OK)
         exit_code = fail_error(&err, "gwctl get certificate " INTERNAL_CA_NAME " -o yaml");
     chain_deinit(&chain);
-    answer_free(&response);
+    admin_reply_free(&response);
     return exit_code;
 }
 
@@ -50,12 +50,12 @@ static int run_certificates_root(struct invocation *invocation)
     int exit_code = fetch_root(invocation, &pem);
     if (exit_code == EXIT_OK && invocation->output == OUTPUT_JSON) {
         struct buffer json;
-        struct emit emit;
+        struct json_writer writer;
         buffer_init(&json, 0);
-        emit_init(&emit, &json, true);
-        emit_object(&emit);
-        emit_text(&emit, "pem", buffer_slice(&pem));
-        emit_object_end(&emit);
+        json_writer_init(&writer, &json, true);
+        json_write_object(&writer);
+        json_write_text(&writer, "pem", buffer_slice(&pem));
+        json_write_object_end(&writer);
         printf("%.*s\n", SLICE_ARG(buffer_slice(&json)));
         buffer_deinit(&json);
     } else if (exit_code == EXIT_OK) {

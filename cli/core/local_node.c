@@ -95,21 +95,22 @@ static bool is_node_starting(void)
 
 static bool is_leader_missing(struct slice endpoint, uint64_t deadline_ms)
 {
-    const struct call request = {.method = "GET", .target = SLICE("/v1/cluster/status")};
-    const struct call_deadlines by = {deadline_ms, deadline_ms, deadline_ms};
+    const struct admin_request request = {.method = "GET",
+                                          .target = SLICE("/v1/cluster/status")};
+    const struct admin_request_deadlines by = {deadline_ms, deadline_ms, deadline_ms};
     struct error ignored = ERROR_NONE;
-    struct answer response;
+    struct admin_reply response;
     bool was_sent, is_missing = false;
 
-    answer_init(&response);
-    if (call_run(&request, endpoint, NULL, NULL, &by, &response, &was_sent, &ignored) ==
-        GW_OK) {
+    admin_reply_init(&response);
+    if (admin_request_run(&request, endpoint, NULL, NULL, &by, &response, &was_sent,
+                          &ignored) == GW_OK) {
         const struct value *root =
             json_read(&response.arena, buffer_slice(&response.body), &ignored);
         const struct value *leader = value_get(root, "leader");
         is_missing = leader == NULL || leader->type == VALUE_NULL;
     }
-    answer_free(&response);
+    admin_reply_free(&response);
     return is_missing;
 }
 

@@ -86,18 +86,18 @@ void output_objects(enum kind kind, const struct value *items)
 {
     for (const struct value *item = items != NULL ? items->first : NULL; item != NULL;
          item = item->next)
-        printf("%s/%.*s\n", kind_word(kind),
+        printf("%s/%.*s\n", kind_key(kind),
                SLICE_ARG(value_text(value_get(item, "metadata"), "name")));
 }
 
 void output_json(const struct value *value)
 {
     struct buffer text;
-    struct emit emit;
+    struct json_writer writer;
 
     buffer_init(&text, 0);
-    emit_init(&emit, &text, true);
-    value_emit(&emit, value);
+    json_writer_init(&writer, &text, true);
+    value_emit(&writer, value);
     fwrite(text.data, 1, text.size, stdout);
     putchar('\n');
     buffer_deinit(&text);
@@ -140,10 +140,10 @@ static void write_scalar(struct buffer *out, const struct value *value)
     else {
         /* JSON's quoting is YAML's double-quoted style. */
         struct buffer quoted;
-        struct emit emit;
+        struct json_writer writer;
         buffer_init(&quoted, 0);
-        emit_init(&emit, &quoted, false);
-        emit_string(&emit, text);
+        json_writer_init(&writer, &quoted, false);
+        json_write_string(&writer, text);
         buffer_append_slice(out, terminal_line(buffer_slice(&quoted)));
         buffer_deinit(&quoted);
     }

@@ -30,8 +30,8 @@ static void write_target(struct buffer *target, const struct invocation *invocat
                          const struct pages_query *query, const struct position *position)
 {
     buffer_printf(target, "/v1/resources/%s?limit=%zu&maxBytes=%u",
-                  query->kind == KIND_NONE ? "all" : kind_word(query->kind),
-                  position->limit, PAGE_BYTES);
+                  query->kind == KIND_NONE ? "all" : kind_key(query->kind), position->limit,
+                  PAGE_BYTES);
     if (invocation->stale)
         add_parameter(target, "consistency", "stale");
     if (query->view != NULL)
@@ -99,12 +99,13 @@ int pages_read(const struct invocation *invocation, const struct pages_query *qu
     while (exit_code == EXIT_OK && !position.is_done) {
         const bool is_first = position.after[0] == '\0';
         struct error err = ERROR_NONE;
-        struct answer page;
+        struct admin_reply page;
 
         buffer_reset(&target);
         write_target(&target, invocation, query, &position);
         progress_show("reading the cluster's objects: %zu", position.count);
-        const struct call request = {.method = "GET", .target = buffer_slice(&target)};
+        const struct admin_request request = {.method = "GET",
+                                              .target = buffer_slice(&target)};
         if (client_request_json(client, &request, &page, &err) != GW_OK) {
             /* Nodes of stored format 6 ignore maxBytes. */
             if (err.code == GW_TOO_LARGE && position.limit > 1)
@@ -119,7 +120,7 @@ int pages_read(const struct invocation *invocation, const struct pages_query *qu
             exit_code = response_fail(invocation, &page);
         else if ((exit_code = advance(&position, page.root)) == EXIT_OK)
             exit_code = take(owner, &page, is_first);
-        answer_free(&page);
+        admin_reply_free(&page);
     }
     buffer_deinit(&target);
     client_close(client);
@@ -138,7 +139,7 @@ struct value *pages_copy(struct arena *arena, const struct value *value)
     return copy;
 }
 
-void pages_merge(struct answer *whole, const struct answer *page, const char *key)
+void pages_merge(struct admin_reply *whole, const struct admin_reply *page, const char *key)
 {
     struct value *list = value_get(whole->root, key);
 
@@ -164,27 +165,27 @@ void pages_merge(struct answer *whole, const struct answer *page, const char *ke
     }
 }
 
-static int collect(void *owner, const struct answer *page, bool is_first)
+static int collect(void *owner, const struct admin_reply *page, bool is_first)
 {
     if (is_first) {
-        answer_free(owner);
-        answer_init(owner);
+        admin_reply_free(owner);
+        admin_reply_init(owner);
     }
     pages_merge(owner, page, "items");
     return EXIT_OK;
 }
 
 int pages_collect(const struct invocation *invocation, const struct pages_query *query,
-                  struct answer *ret_response)
+                  struct admin_reply *ret_response)
 {
-    answer_init(ret_response);
+    admin_reply_init(ret_response);
     const int exit_code = pages_read(invocation, query, collect, ret_response);
     if (exit_code != EXIT_OK)
-        answer_free(ret_response);
+        admin_reply_free(ret_response);
     return exit_code;
 }
 
-int pages_decode(const struct answer *page, pages_resource_fn take, void *owner)
+int pages_decode(const struct admin_reply *page, pages_resource_fn take, void *owner)
 {
     int exit_code = EXIT_OK;
 
@@ -215,7 +216,7 @@ static int add_to_catalog(void *owner, const struct value *item, struct resource
                                         : fail(GW_NO_MEMORY, NULL, "out of memory");
 }
 
-static int decode_page(void *owner, const struct answer *page, bool is_first)
+static int decode_page(void *owner, const struct admin_reply *page, bool is_first)
 {
     struct catalog *catalog = owner;
 

@@ -15,7 +15,7 @@ struct pages_query {
 
 /* Takes one page, which is borrowed and has "revision" and "items". The list may start
  * again at a newer revision: on `is_first`, drop what earlier pages gave. */
-typedef int (*pages_fn)(void *owner, const struct answer *page, bool is_first);
+typedef int (*pages_fn)(void *owner, const struct admin_reply *page, bool is_first);
 /* Takes one item of a page and its decoded form. Both are borrowed. */
 typedef int (*pages_resource_fn)(void *owner, const struct value *item,
                                  struct resource *resource);
@@ -24,18 +24,19 @@ int pages_read(const struct invocation *invocation, const struct pages_query *qu
                pages_fn take, void *owner);
 /* All pages as one response. On EXIT_OK the caller frees it. */
 int pages_collect(const struct invocation *invocation, const struct pages_query *query,
-                  struct answer *ret_response);
+                  struct admin_reply *ret_response);
 /* The cluster's objects, decoded, with their revisions. `revision` may be NULL. The caller
  * deinitialises the catalog in every case. */
 int pages_catalog(const struct invocation *invocation, const char *revision,
                   struct catalog *ret_catalog);
 
-/* Adds a page to `whole`, which starts as answer_init() leaves it. The list under `key`
- * grows, and the other members are replaced. */
-void pages_merge(struct answer *whole, const struct answer *page, const char *key);
+/* Adds a page to `whole`, which starts as admin_reply_init() leaves it. The list under
+ * `key` grows, and the other members are replaced. */
+void pages_merge(struct admin_reply *whole, const struct admin_reply *page,
+                 const char *key);
 /* A deep copy, with its key. */
 struct value *pages_copy(struct arena *arena, const struct value *value);
 /* Decodes each item of a page and passes it to `take`, until one fails. */
-int pages_decode(const struct answer *page, pages_resource_fn take, void *owner);
+int pages_decode(const struct admin_reply *page, pages_resource_fn take, void *owner);
 
 #endif

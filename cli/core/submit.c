@@ -76,43 +76,43 @@ void submit_deinit(struct submission *submission)
     buffer_deinit(&submission->body);
 }
 
-void submit_emit_precondition(struct emit *emit, enum kind kind, const char *name,
+void submit_emit_precondition(struct json_writer *writer, enum kind kind, const char *name,
                               struct slice revision)
 {
-    emit_key(emit, "preconditions");
-    emit_array(emit);
-    emit_object(emit);
-    emit_key(emit, "kind");
-    emit_cstring(emit, kind_name(kind));
-    emit_key(emit, "name");
-    emit_cstring(emit, name);
-    emit_key(emit, "revision");
-    emit_string(emit, revision);
-    emit_object_end(emit);
-    emit_array_end(emit);
+    json_write_key(writer, "preconditions");
+    json_write_array(writer);
+    json_write_object(writer);
+    json_write_key(writer, "kind");
+    json_write_cstring(writer, kind_name(kind));
+    json_write_key(writer, "name");
+    json_write_cstring(writer, name);
+    json_write_key(writer, "revision");
+    json_write_string(writer, revision);
+    json_write_object_end(writer);
+    json_write_array_end(writer);
 }
 
-void submit_emit_object(struct emit *emit, enum kind kind, const char *name)
+void submit_emit_object(struct json_writer *writer, enum kind kind, const char *name)
 {
-    emit_object(emit);
-    emit_key(emit, "apiVersion");
-    emit_cstring(emit, GW_API_VERSION);
-    emit_key(emit, "kind");
-    emit_cstring(emit, kind_name(kind));
-    emit_key(emit, "metadata");
-    emit_object(emit);
-    emit_key(emit, "name");
-    emit_cstring(emit, name);
-    emit_object_end(emit);
+    json_write_object(writer);
+    json_write_key(writer, "apiVersion");
+    json_write_cstring(writer, GW_API_VERSION);
+    json_write_key(writer, "kind");
+    json_write_cstring(writer, kind_name(kind));
+    json_write_key(writer, "metadata");
+    json_write_object(writer);
+    json_write_key(writer, "name");
+    json_write_cstring(writer, name);
+    json_write_object_end(writer);
 }
 
-enum result submit_send(struct submission *submission, struct answer *ret_response,
+enum result submit_send(struct submission *submission, struct admin_reply *ret_response,
                         int *ret_exit)
 {
     struct client *client;
     struct error err = ERROR_NONE;
     uint64_t started_ms = time_monotonic_ms();
-    struct call request = {
+    struct admin_request request = {
         .method = submission->method,
         .target = buffer_slice(&submission->target),
         .body = buffer_slice(&submission->body),
@@ -146,15 +146,15 @@ static void print_objects(const struct invocation *invocation, const struct valu
         if (kind == KIND_NONE)
             continue;
         if (invocation->output == OUTPUT_NAME)
-            printf("%s/%.*s\n", kind_word(kind), SLICE_ARG(name));
+            printf("%s/%.*s\n", kind_key(kind), SLICE_ARG(name));
         else if (!invocation->quiet)
-            printf("%s/%.*s %.*s%s\n", kind_word(kind), SLICE_ARG(name), SLICE_ARG(action),
+            printf("%s/%.*s %.*s%s\n", kind_key(kind), SLICE_ARG(name), SLICE_ARG(action),
                    is_dry ? " (dry run)" : "");
     }
 }
 
 void submit_print_warnings(const struct invocation *invocation,
-                           const struct answer *response)
+                           const struct admin_reply *response)
 {
     struct diagnostics warnings;
     struct buffer text;
@@ -171,7 +171,8 @@ void submit_print_warnings(const struct invocation *invocation,
 }
 
 /* A node of an older version ignores ?strict=true. */
-static int check_strict(const struct submission *submission, const struct answer *response)
+static int check_strict(const struct submission *submission,
+                        const struct admin_reply *response)
 {
     const struct value *warnings = value_get(response->root, "warnings");
 
@@ -183,7 +184,7 @@ static int check_strict(const struct submission *submission, const struct answer
         "the leader does not support --strict, and accepted the change with warnings");
 }
 
-static void print_done(struct submission *submission, const struct answer *response)
+static void print_done(struct submission *submission, const struct admin_reply *response)
 {
     const struct invocation *invocation = submission->invocation;
     const struct value *nodes = value_get(response->root, "nodes");
@@ -217,7 +218,7 @@ static void print_done(struct submission *submission, const struct answer *respo
 }
 
 /* Prints the server's errors at their positions in the files. */
-static bool take_errors(struct submission *submission, const struct answer *response)
+static bool take_errors(struct submission *submission, const struct admin_reply *response)
 {
     const struct value *errors = value_get(response->root, "errors");
 
@@ -251,7 +252,7 @@ struct slice submit_describe_failure(struct buffer *out, const struct value *fai
 /* A bind failure is an error if the command was asked to wait. Other failures are warnings:
  * a certificate file, for example, may reach a node after the configuration does. */
 static int report_failed_listeners(const struct submission *submission,
-                                   const struct answer *response)
+                                   const struct admin_reply *response)
 {
     const struct value *failures = value_get(response->root, "failedListeners");
     struct buffer errors, line;
@@ -285,7 +286,7 @@ static int report_failed_listeners(const struct submission *submission,
     return exit_code;
 }
 
-int submit_report(struct submission *submission, struct answer *response)
+int submit_report(struct submission *submission, struct admin_reply *response)
 {
     int exit_code = EXIT_OK;
 
@@ -305,13 +306,13 @@ int submit_report(struct submission *submission, struct answer *response)
     } else {
         exit_code = response_fail(submission->invocation, response);
     }
-    answer_free(response);
+    admin_reply_free(response);
     return exit_code;
 }
 
 int submit_run(struct submission *submission)
 {
-    struct answer response;
+    struct admin_reply response;
     int exit_code;
 
     return submit_send(submission, &response, &exit_code) == GW_OK

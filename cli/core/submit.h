@@ -31,16 +31,16 @@ void submit_deinit(struct submission *submission);
 void submit_add_query(struct submission *submission, const char *key, struct slice value);
 /* Emits the precondition that the object is at `revision`; "0" means that it does not
  * exist. */
-void submit_emit_precondition(struct emit *emit, enum kind kind, const char *name,
+void submit_emit_precondition(struct json_writer *writer, enum kind kind, const char *name,
                               struct slice revision);
 /* Emits the start of an object, and leaves it open for its spec. */
-void submit_emit_object(struct emit *emit, enum kind kind, const char *name);
+void submit_emit_object(struct json_writer *writer, enum kind kind, const char *name);
 /* Sends the request. Returns GW_OK if there is a response, whatever its status. Otherwise
  * prints the error and sets *ret_exit, and there is no response to free. */
-enum result submit_send(struct submission *submission, struct answer *ret_response,
+enum result submit_send(struct submission *submission, struct admin_reply *ret_response,
                         int *ret_exit);
 /* Prints the result or the rejection, frees the response and returns the exit code. */
-int submit_report(struct submission *submission, struct answer *response);
+int submit_report(struct submission *submission, struct admin_reply *response);
 /* Sends the request and prints the result. Returns the exit code. */
 int submit_run(struct submission *submission);
 /* Appends a description of one item of a response's "failedListeners", without the
@@ -48,6 +48,6 @@ int submit_run(struct submission *submission);
 struct slice submit_describe_failure(struct buffer *out, const struct value *failure);
 /* Prints the warnings of a write's response on stderr, unless -q is given. */
 void submit_print_warnings(const struct invocation *invocation,
-                           const struct answer *response);
+                           const struct admin_reply *response);
 
 #endif

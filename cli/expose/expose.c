@@ -25,18 +25,19 @@ static bool is_dry_run(const struct invocation *invocation)
 static const struct value *fetch_node_listeners(const struct invocation *invocation,
                                                 struct draft *draft)
 {
-    const struct call request = {.method = "GET", .target = SLICE("/v1/listeners")};
+    const struct admin_request request = {.method = "GET",
+                                          .target = SLICE("/v1/listeners")};
     const struct value *items = NULL;
     struct error err = ERROR_NONE;
     struct client *client;
-    struct answer response;
+    struct admin_reply response;
 
     if (client_open(invocation, &client) != EXIT_OK)
         return NULL;
     if (client_request(client, &request, &response, &err) == GW_OK) {
         if (response.status == 200 && value_get(response.root, "items") != NULL)
             items = draft_copy(draft, value_get(response.root, "items"));
-        answer_free(&response);
+        admin_reply_free(&response);
     }
     client_close(client);
     return items;
@@ -57,16 +58,16 @@ int expose_load(const struct invocation *invocation, struct draft *draft)
 
 /* Opens a request body that applies only if its resources are unchanged since
  * `revision`. */
-static void begin_request(struct submission *submission, struct emit *emit,
+static void begin_request(struct submission *submission, struct json_writer *writer,
                           const struct invocation *invocation, struct slice revision,
                           const char *message)
 {
     submit_init_waiting(submission, invocation, "POST", SLICE("/v1/apply"), "all");
     submit_add_query(submission, "ifRevision", revision);
-    emit_init(emit, &submission->body, false);
-    emit_object(emit);
+    json_writer_init(writer, &submission->body, false);
+    json_write_object(writer);
     if (message != NULL)
-        emit_text(emit, "message", slice_from_string(message));
+        json_write_text(writer, "message", slice_from_string(message));
 }
 
 static bool has_created(const struct value *actions)
@@ -80,21 +81,21 @@ static bool has_created(const struct value *actions)
 static bool undo(const struct invocation *invocation, const struct draft *draft,
                  struct slice revision, const struct value *actions)
 {
-    struct answer response;
+    struct admin_reply response;
     struct submission submission;
-    struct emit emit;
+    struct json_writer writer;
     int exit_code;
     bool is_undone = false;
 
-    begin_request(&submission, &emit, invocation, revision,
+    begin_request(&submission, &writer, invocation, revision,
                   "undo expose: the change could not be completed");
-    draft_emit_undo(draft, actions, &emit);
-    emit_object_end(&emit);
+    draft_emit_undo(draft, actions, &writer);
+    json_write_object_end(&writer);
     if (submit_send(&submission, &response, &exit_code) == GW_OK) {
         is_undone = response.status < 300;
         if (!is_undone)
             response_fail(invocation, &response);
-        answer_free(&response);
+        admin_reply_free(&response);
     }
     submit_deinit(&submission);
     return is_undone;
@@ -102,7 +103,7 @@ static bool undo(const struct invocation *invocation, const struct draft *draft,
 
 /* An update of existing resources stays: their Listener failed before this command. */
 static int fail_listeners(const struct invocation *invocation,
-                          const struct expose_plan *plan, const struct answer *applied,
+                          const struct expose_plan *plan, const struct admin_reply *applied,
                           const char *outcome_without_undo)
 {
     const struct value *actions = value_get(applied->root, "objects");
@@ -161,7 +162,7 @@ static struct slice listener_address(const struct invocation *invocation,
 
 /* Frees the response. */
 static int report_dry_run(struct submission *submission, const struct expose_plan *plan,
-                          struct answer *response)
+                          struct admin_reply *response)
 {
     if (submission->invocation->output != OUTPUT_YAML) {
         value_set(response->root, SLICE("resources"), plan->draft->edited);
@@ -172,13 +173,13 @@ static int report_dry_run(struct submission *submission, const struct expose_pla
             printf("---\n");
         output_yaml(document);
     }
-    answer_free(response);
+    admin_reply_free(response);
     return EXIT_OK;
 }
 
 /* Frees the response. */
 static int report_applied(struct submission *submission, const struct expose_plan *plan,
-                          struct answer *response)
+                          struct admin_reply *response)
 {
     const struct invocation *invocation = submission->invocation;
     struct buffer root_path;
@@ -201,14 +202,14 @@ static int report_applied(struct submission *submission, const struct expose_pla
 
 /* Frees the response. */
 static int report(struct submission *submission, const struct expose_plan *plan,
-                  struct answer *response)
+                  struct admin_reply *response)
 {
     if (response->status >= 300 || response->root == NULL)
         return submit_report(submission, response);
     if (draft_first(value_get(response->root, "failedListeners")) != NULL) {
         const int exit_code =
             fail_listeners(submission->invocation, plan, response, "the change is stored");
-        answer_free(response);
+        admin_reply_free(response);
         return exit_code;
     }
     submit_print_warnings(submission->invocation, response);
@@ -236,7 +237,7 @@ static struct value *find_action(const struct value *actions, const struct value
 }
 
 /* Makes a response describe the whole command, including its earlier transactions. */
-static void merge_actions(struct opened *opened, struct answer *response)
+static void merge_actions(struct opened *opened, struct admin_reply *response)
 {
     struct value *actions = value_get(response->root, "objects");
 
@@ -276,7 +277,7 @@ static struct value *opening_documents(const struct expose_plan *plan)
 
 /* Frees the response. */
 static int record_opened(struct submission *submission, const struct expose_plan *plan,
-                         struct opened *opened, struct answer *response)
+                         struct opened *opened, struct admin_reply *response)
 {
     int exit_code = EXIT_OK;
 
@@ -297,7 +298,7 @@ static int record_opened(struct submission *submission, const struct expose_plan
                          "new Listeners yet: %s",
                          response->laggards);
     }
-    answer_free(response);
+    admin_reply_free(response);
     return exit_code;
 }
 
@@ -305,22 +306,22 @@ static int apply(const struct invocation *invocation, const struct expose_plan *
                  struct opened *opened, bool is_opening, bool may_retry,
                  bool *ret_should_retry)
 {
-    struct answer response;
+    struct admin_reply response;
     struct submission submission;
-    struct emit emit;
+    struct json_writer writer;
     int exit_code;
 
-    begin_request(&submission, &emit, invocation, plan->draft->revision,
+    begin_request(&submission, &writer, invocation, plan->draft->revision,
                   is_opening ? "expose: open Listeners"
                              : option_value(invocation, "--message"));
-    emit_key(&emit, "objects");
-    value_emit(&emit, is_opening ? opening_documents(plan) : plan->draft->edited);
-    emit_object_end(&emit);
+    json_write_key(&writer, "objects");
+    value_emit(&writer, is_opening ? opening_documents(plan) : plan->draft->edited);
+    json_write_object_end(&writer);
     if (submit_send(&submission, &response, &exit_code) != GW_OK) {
         opened->is_settled = true;
     } else if (may_retry && (response.status == 409 || response.status == 412)) {
         *ret_should_retry = true;
-        answer_free(&response);
+        admin_reply_free(&response);
     } else if (is_opening && response.status < 300) {
         exit_code = record_opened(&submission, plan, opened, &response);
     } else {

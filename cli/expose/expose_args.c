@@ -99,7 +99,7 @@ static enum result parse_target(struct arena *arena, const char *argument,
             "and give the port with --listen",
             argument);
     args->is_ip = expose_is_ip(args->host);
-    char *room = arena_alloc(arena, URI_PATH_ROOM(prefix.size));
+    char *room = arena_alloc(arena, URI_PATH_CAPACITY(prefix.size));
     if (room == NULL)
         return error_set(err, GW_NO_MEMORY, "out of memory");
     if (!target_path_is_valid(prefix) || has_byte(prefix, '*') ||

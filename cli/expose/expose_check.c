@@ -160,13 +160,13 @@ void expose_mark_listeners(struct draft *draft, bool is_dry_run)
 static struct slice format_list(struct draft *draft, const struct value *list)
 {
     struct buffer text;
-    struct emit emit;
+    struct json_writer writer;
 
     if (list == NULL)
         return SLICE("[]");
     buffer_init(&text, 0);
-    emit_init(&emit, &text, false);
-    value_emit(&emit, list);
+    json_writer_init(&writer, &text, false);
+    value_emit(&writer, list);
     const struct slice copy = arena_copy(&draft->arena, buffer_slice(&text));
     buffer_deinit(&text);
     return copy;

@@ -114,7 +114,7 @@ static int remove_host(const struct invocation *invocation, struct expose_plan *
     struct draft *draft = plan->draft;
     struct value *deletions = draft_new(draft, VALUE_LIST);
     struct submission submission;
-    struct emit emit;
+    struct json_writer writer;
 
     plan->name = expose_route_name(&draft->arena, plan->args->host, plan->args->prefix);
     add_deletion(draft, deletions, KIND_ROUTE, plan->name);
@@ -129,16 +129,16 @@ static int remove_host(const struct invocation *invocation, struct expose_plan *
     expose_warn_of_foreign_changes(plan);
     submit_init_waiting(&submission, invocation, "POST", SLICE("/v1/apply"), "all");
     submit_add_query(&submission, "ifRevision", draft->revision);
-    emit_init(&emit, &submission.body, false);
-    emit_object(&emit);
+    json_writer_init(&writer, &submission.body, false);
+    json_write_object(&writer);
     if (option_value(invocation, "--message") != NULL)
-        emit_text(&emit, "message",
-                  slice_from_string(option_value(invocation, "--message")));
-    emit_key(&emit, "objects");
-    value_emit(&emit, draft->edited);
-    emit_key(&emit, "delete");
-    value_emit(&emit, deletions);
-    emit_object_end(&emit);
+        json_write_text(&writer, "message",
+                        slice_from_string(option_value(invocation, "--message")));
+    json_write_key(&writer, "objects");
+    value_emit(&writer, draft->edited);
+    json_write_key(&writer, "delete");
+    value_emit(&writer, deletions);
+    json_write_object_end(&writer);
     const int exit_code = submit_run(&submission);
     submit_deinit(&submission);
     if (exit_code == EXIT_OK && plan->warnings.size > 0)

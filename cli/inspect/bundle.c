@@ -52,51 +52,52 @@ static void redact(struct value *value, bool is_hidden)
         redact(child, is_hidden);
 }
 
-static void emit_part(struct emit *emit, struct client *client, const char *name,
+static void emit_part(struct json_writer *writer, struct client *client, const char *name,
                       const char *path, bool is_configuration)
 {
     struct error err = ERROR_NONE;
-    struct answer response;
+    struct admin_reply response;
     char target[128];
 
     snprintf(target, sizeof target, "%s?consistency=stale", path);
-    const struct call request = {.method = "GET", .target = slice_from_string(target)};
+    const struct admin_request request = {.method = "GET",
+                                          .target = slice_from_string(target)};
     progress_show("fetching %s", name);
-    emit_key(emit, name);
+    json_write_key(writer, name);
     if (client_request(client, &request, &response, &err) != GW_OK) {
-        emit_cstring(emit, err.text);
+        json_write_cstring(writer, err.text);
         return;
     }
     if (response.root != NULL) {
         if (is_configuration)
             redact(response.root, false);
-        value_emit(emit, response.root);
+        value_emit(writer, response.root);
     } else {
-        emit_string(emit, is_configuration ? SLICE("cannot read the response")
-                                           : buffer_slice(&response.body));
+        json_write_string(writer, is_configuration ? SLICE("cannot read the response")
+                                                   : buffer_slice(&response.body));
     }
-    answer_free(&response);
+    admin_reply_free(&response);
 }
 
 static void emit_bundle(struct buffer *out, struct client *client)
 {
     char now[TIME_TEXT_SIZE], path[64];
-    struct emit emit;
+    struct json_writer writer;
 
     time_format(time_wall_ms(), now);
-    emit_init(&emit, out, true);
-    emit_object(&emit);
-    emit_text(&emit, "at", slice_from_string(now));
+    json_writer_init(&writer, out, true);
+    json_write_object(&writer);
+    json_write_text(&writer, "at", slice_from_string(now));
     for (size_t i = 0; i < sizeof parts / sizeof parts[0]; i++)
-        emit_part(&emit, client, parts[i].name, parts[i].target, false);
-    emit_key(&emit, "resources");
-    emit_object(&emit);
+        emit_part(&writer, client, parts[i].name, parts[i].target, false);
+    json_write_key(&writer, "resources");
+    json_write_object(&writer);
     for (enum kind kind = 0; kind < KIND_COUNT; kind++) {
-        snprintf(path, sizeof path, "/v1/resources/%s", kind_word(kind));
-        emit_part(&emit, client, kind_word(kind), path, true);
+        snprintf(path, sizeof path, "/v1/resources/%s", kind_key(kind));
+        emit_part(&writer, client, kind_key(kind), path, true);
     }
-    emit_object_end(&emit);
-    emit_object_end(&emit);
+    json_write_object_end(&writer);
+    json_write_object_end(&writer);
     buffer_append_byte(out, '\n');
     progress_clear();
 }
@@ -106,7 +107,7 @@ static int run_debug_bundle(struct invocation *invocation)
     const char *file = option_value(invocation, "--out");
     struct error err = ERROR_NONE;
     struct client *client;
-    struct answer response;
+    struct admin_reply response;
     struct buffer out;
     struct stat info;
 
@@ -123,11 +124,11 @@ static int run_debug_bundle(struct invocation *invocation)
     const bool prints_summary = !invocation->quiet && !failure_is_document();
     if (prints_summary)
         response_print_age(&response, stdout);
-    answer_free(&response);
+    admin_reply_free(&response);
     exit_code = client_open(invocation, &client);
     if (exit_code != EXIT_OK)
         return exit_code;
-    buffer_init(&out, ANSWER_MAX);
+    buffer_init(&out, ADMIN_REPLY_MAX);
     emit_bundle(&out, client);
     if (out.failed)
         exit_code = fail(GW_TOO_LARGE, "gwctl doctor", "the bundle is too large");

@@ -7,7 +7,7 @@
 
 static int run_dashboard(struct invocation *invocation)
 {
-    struct answer response;
+    struct admin_reply response;
     int exit_code = client_post(invocation, SLICE("/v1/dashboard"), SLICE("{}"), &response);
 
     if (exit_code != EXIT_OK)
@@ -20,7 +20,7 @@ static int run_dashboard(struct invocation *invocation)
                     "the cluster's own CA, so the browser will show a warning.\n",
                     SLICE_ARG(value_text(response.root, "expires")));
     }
-    answer_free(&response);
+    admin_reply_free(&response);
     return EXIT_OK;
 }
 

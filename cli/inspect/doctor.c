@@ -7,7 +7,7 @@
 
 static int run_doctor(struct invocation *invocation)
 {
-    struct answer response;
+    struct admin_reply response;
     int exit_code = client_get(invocation, SLICE("/v1/doctor"), &response);
 
     if (exit_code != EXIT_OK)
@@ -23,7 +23,7 @@ static int run_doctor(struct invocation *invocation)
         if (more.size > 0 && !slice_equal(more, SLICE("0")))
             printf("and %.*s more, none of them more severe\n", SLICE_ARG(more));
     }
-    answer_free(&response);
+    admin_reply_free(&response);
     return needs_attention ? EXIT_DEGRADED : EXIT_OK;
 }
 

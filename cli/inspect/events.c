@@ -49,7 +49,7 @@ static void print_events(const struct invocation *invocation, const struct value
 }
 
 static int fetch_events(struct invocation *invocation, const char *since,
-                        struct answer *ret_response)
+                        struct admin_reply *ret_response)
 {
     struct buffer target;
 
@@ -64,7 +64,7 @@ static int fetch_events(struct invocation *invocation, const char *since,
     return exit_code;
 }
 
-static bool has_more(const struct answer *response)
+static bool has_more(const struct admin_reply *response)
 {
     return slice_equal(value_text(response->root, "more"), SLICE("true"));
 }
@@ -72,20 +72,20 @@ static bool has_more(const struct answer *response)
 /* Prints all pages as one JSON or YAML document. */
 static int print_document(struct invocation *invocation, const char *since)
 {
-    struct answer whole, page;
+    struct admin_reply whole, page;
     int exit_code;
 
-    answer_init(&whole);
+    admin_reply_init(&whole);
     while ((exit_code = fetch_events(invocation, since, &page)) == EXIT_OK) {
         pages_merge(&whole, &page, "events");
-        answer_free(&page);
+        admin_reply_free(&page);
         if (!has_more(&whole)) {
             output_tree(invocation, whole.root);
             break;
         }
         since = arena_string(&whole.arena, value_text(whole.root, "last"));
     }
-    answer_free(&whole);
+    admin_reply_free(&whole);
     return exit_code;
 }
 
@@ -100,7 +100,7 @@ static int run_events(struct invocation *invocation)
         (invocation->output == OUTPUT_JSON || invocation->output == OUTPUT_YAML))
         return print_document(invocation, since);
     for (;;) {
-        struct answer response;
+        struct admin_reply response;
         int exit_code = fetch_events(invocation, since, &response);
         if (exit_code != EXIT_OK &&
             !(follows && has_begun && exit_code == EXIT_UNREACHABLE))
@@ -114,7 +114,7 @@ static int run_events(struct invocation *invocation)
                      SLICE_ARG(value_text(response.root, "last")));
             since = last;
             const bool is_partial = has_more(&response);
-            answer_free(&response);
+            admin_reply_free(&response);
             if (fflush(stdout) != 0 || ferror(stdout))
                 return EXIT_ERROR;
             if (is_partial)

@@ -15,44 +15,44 @@ static int write_body(struct buffer *body, const struct invocation *invocation)
                *region = option_value(invocation, "--region"),
                *listener = option_value(invocation, "--listener");
     const char *header;
-    struct emit emit;
+    struct json_writer writer;
     int position = 0;
 
-    emit_init(&emit, body, false);
-    emit_object(&emit);
-    emit_key(&emit, "method");
-    emit_cstring(&emit, invocation->arguments[0]);
-    emit_key(&emit, "url");
-    emit_cstring(&emit, invocation->arguments[1]);
-    emit_key(&emit, "headers");
-    emit_array(&emit);
+    json_writer_init(&writer, body, false);
+    json_write_object(&writer);
+    json_write_key(&writer, "method");
+    json_write_cstring(&writer, invocation->arguments[0]);
+    json_write_key(&writer, "url");
+    json_write_cstring(&writer, invocation->arguments[1]);
+    json_write_key(&writer, "headers");
+    json_write_array(&writer);
     while ((header = option_next(invocation, "--header", &position)) != NULL) {
         struct slice text = slice_from_string(header);
         size_t colon = slice_find_byte(text, ':');
         if (colon == SIZE_MAX || colon == 0)
             return fail(GW_USAGE, "gwctl explain GET URL -H 'name: value'",
                         "invalid header '%s': expected 'name: value'", header);
-        emit_object(&emit);
-        emit_key(&emit, "name");
-        emit_string(&emit, slice_trim(slice_sub(text, 0, colon)));
-        emit_key(&emit, "value");
-        emit_string(&emit, slice_trim(slice_from(text, colon + 1)));
-        emit_object_end(&emit);
+        json_write_object(&writer);
+        json_write_key(&writer, "name");
+        json_write_string(&writer, slice_trim(slice_sub(text, 0, colon)));
+        json_write_key(&writer, "value");
+        json_write_string(&writer, slice_trim(slice_from(text, colon + 1)));
+        json_write_object_end(&writer);
     }
-    emit_array_end(&emit);
+    json_write_array_end(&writer);
     if (from != NULL) {
-        emit_key(&emit, "from");
-        emit_cstring(&emit, from);
+        json_write_key(&writer, "from");
+        json_write_cstring(&writer, from);
     }
     if (listener != NULL) {
-        emit_key(&emit, "listener");
-        emit_cstring(&emit, listener);
+        json_write_key(&writer, "listener");
+        json_write_cstring(&writer, listener);
     }
     if (region != NULL) {
-        emit_key(&emit, "region");
-        emit_cstring(&emit, region);
+        json_write_key(&writer, "region");
+        json_write_cstring(&writer, region);
     }
-    emit_object_end(&emit);
+    json_write_object_end(&writer);
     return EXIT_OK;
 }
 
@@ -60,7 +60,7 @@ static int write_body(struct buffer *body, const struct invocation *invocation)
 static void print_inline(const struct value *value)
 {
     struct buffer text;
-    struct emit emit;
+    struct json_writer writer;
 
     if (value == NULL || value->type == VALUE_NULL) {
         printf("-");
@@ -89,8 +89,8 @@ static void print_inline(const struct value *value)
         return;
     }
     buffer_init(&text, 0);
-    emit_init(&emit, &text, false);
-    value_emit(&emit, value);
+    json_writer_init(&writer, &text, false);
+    value_emit(&writer, value);
     printf("%.*s", SLICE_ARG(buffer_slice(&text)));
     buffer_deinit(&text);
 }
@@ -161,7 +161,7 @@ static int run_explain(struct invocation *invocation)
 {
     struct client *client;
     struct buffer body;
-    struct answer response;
+    struct admin_reply response;
     struct error err = ERROR_NONE;
     const bool sends = option_value(invocation, "--send") != NULL;
 
@@ -177,7 +177,7 @@ static int run_explain(struct invocation *invocation)
         buffer_deinit(&body);
         return exit_code;
     }
-    struct call request = {
+    struct admin_request request = {
         .method = "POST", .target = SLICE("/v1/explain"), .body = buffer_slice(&body)};
     if (client_request(client, &request, &response, &err) != GW_OK) {
         exit_code = fail_error(
@@ -191,7 +191,7 @@ static int run_explain(struct invocation *invocation)
                 "gwctl explain METHOD http://GATEWAY:PORT/PATH -H 'host: NAME' --send");
         else if (!output_tree(invocation, response.root))
             print_explained(response.root);
-        answer_free(&response);
+        admin_reply_free(&response);
     }
     buffer_deinit(&body);
     client_close(client);

@@ -44,22 +44,23 @@ static enum result connect_to(const struct http_url *url, uint64_t timeout_ms,
     return result;
 }
 
-static enum result add_sent(struct answer *explained, const struct answer *response,
-                            uint64_t duration_ms, struct error *err)
+static enum result add_sent(struct admin_reply *explained,
+                            const struct admin_reply *response, uint64_t duration_ms,
+                            struct error *err)
 {
     struct buffer text;
-    struct emit emit;
+    struct json_writer writer;
 
     buffer_init(&text, 0);
-    emit_init(&emit, &text, false);
-    emit_object(&emit);
-    emit_key(&emit, "status");
-    emit_i64(&emit, response->status);
-    emit_text(&emit, "reason", slice_from_string(response->reason));
-    emit_text(&emit, "requestId", slice_from_string(response->request_id));
-    emit_key(&emit, "durationMs");
-    emit_u64(&emit, duration_ms);
-    emit_object_end(&emit);
+    json_writer_init(&writer, &text, false);
+    json_write_object(&writer);
+    json_write_key(&writer, "status");
+    json_write_i64(&writer, response->status);
+    json_write_text(&writer, "reason", slice_from_string(response->reason));
+    json_write_text(&writer, "requestId", slice_from_string(response->request_id));
+    json_write_key(&writer, "durationMs");
+    json_write_u64(&writer, duration_ms);
+    json_write_object_end(&writer);
     struct value *sent = json_read(&explained->arena, buffer_slice(&text), err);
     buffer_deinit(&text);
     if (sent == NULL)
@@ -68,13 +69,13 @@ static enum result add_sent(struct answer *explained, const struct answer *respo
     return GW_OK;
 }
 
-enum result explain_send(const struct invocation *invocation, struct answer *explained,
+enum result explain_send(const struct invocation *invocation, struct admin_reply *explained,
                          struct error *err)
 {
     const uint64_t begun_ms = time_monotonic_ms();
     const uint64_t deadline_ms = begun_ms + invocation->timeout_ms;
     struct blocking *connection = NULL;
-    struct answer response;
+    struct admin_reply response;
     struct buffer headers;
     struct http_url url;
     struct uri uri;
@@ -90,7 +91,7 @@ enum result explain_send(const struct invocation *invocation, struct answer *exp
             slice_of(text, (size_t)(uri.authority.data - text) + uri.authority.size), &url,
             err) != GW_OK)
         return error_set(err, GW_USAGE, "send the request: the URL has no valid host");
-    answer_init(&response);
+    admin_reply_init(&response);
     buffer_init(&headers, 0);
     bool is_done = write_headers(&headers, invocation, err) == GW_OK;
     const struct http_request request = {.method =
@@ -99,12 +100,13 @@ enum result explain_send(const struct invocation *invocation, struct answer *exp
                                          .path = uri.path,
                                          .query = uri.query,
                                          .headers = buffer_slice(&headers)};
-    is_done =
-        is_done && connect_to(&url, invocation->timeout_ms, &connection, err) == GW_OK &&
-        answer_request_head(&response, connection, &request, deadline_ms, err) == GW_OK &&
-        add_sent(explained, &response, time_monotonic_ms() - begun_ms, err) == GW_OK;
+    is_done = is_done &&
+              connect_to(&url, invocation->timeout_ms, &connection, err) == GW_OK &&
+              admin_reply_request_head(&response, connection, &request, deadline_ms, err) ==
+                  GW_OK &&
+              add_sent(explained, &response, time_monotonic_ms() - begun_ms, err) == GW_OK;
     blocking_close(connection);
     buffer_deinit(&headers);
-    answer_free(&response);
+    admin_reply_free(&response);
     return is_done ? GW_OK : error_wrap(err, "send the request");
 }

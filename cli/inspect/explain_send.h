@@ -9,7 +9,7 @@
 
 /* Adds "sent": {"status", "reason", "requestId", "durationMs"} to the tree of
  * `explained`. */
-enum result explain_send(const struct invocation *invocation, struct answer *explained,
+enum result explain_send(const struct invocation *invocation, struct admin_reply *explained,
                          struct error *err);
 
 #endif

@@ -30,7 +30,7 @@ static void print_tree(const struct value *value, int indent)
 static int explain_key(struct invocation *invocation, struct slice path)
 {
     struct buffer target;
-    struct answer response;
+    struct admin_reply response;
 
     buffer_init(&target, 2048);
     buffer_append_slice(&target, path);
@@ -41,7 +41,7 @@ static int explain_key(struct invocation *invocation, struct slice path)
         return exit_code;
     if (!output_tree(invocation, response.root))
         print_tree(response.root, 0);
-    answer_free(&response);
+    admin_reply_free(&response);
     return EXIT_OK;
 }
 
@@ -62,7 +62,7 @@ static int run_explain_endpoint(struct invocation *invocation)
 static int run_explain_node(struct invocation *invocation)
 {
     struct slice name = slice_from_string(invocation->arguments[0]);
-    struct answer response;
+    struct admin_reply response;
     int exit_code = client_get(invocation, SLICE("/v1/cluster/members"), &response);
 
     if (exit_code != EXIT_OK)
@@ -77,7 +77,7 @@ static int run_explain_node(struct invocation *invocation)
                          SLICE_ARG(name));
     else if (!output_tree(invocation, item))
         print_tree(item, 0);
-    answer_free(&response);
+    admin_reply_free(&response);
     return exit_code;
 }
 
@@ -111,7 +111,7 @@ static void print_next(const struct value *root)
 static int run_explain_request(struct invocation *invocation)
 {
     struct buffer target;
-    struct answer response;
+    struct admin_reply response;
 
     buffer_init(&target, 2048);
     buffer_append_slice(&target, SLICE("/v1/explain/requests/"));
@@ -124,7 +124,7 @@ static int run_explain_request(struct invocation *invocation)
         print_tree(response.root, 0);
         print_next(response.root);
     }
-    answer_free(&response);
+    admin_reply_free(&response);
     return EXIT_OK;
 }
 

@@ -7,21 +7,22 @@
 static void write_body(struct buffer *body, const struct invocation *invocation)
 {
     const char *argument = invocation->arguments[0], *equals = strchr(argument, '=');
-    struct emit emit;
+    struct json_writer writer;
 
-    emit_init(&emit, body, false);
-    emit_object(&emit);
-    emit_text(&emit, "module",
-              equals == NULL ? SLICE("all")
-                             : slice_of(argument, (size_t)(equals - argument)));
-    emit_text(&emit, "level", slice_from_string(equals == NULL ? argument : equals + 1));
-    emit_key(&emit, "for");
-    emit_cstring(&emit, option_value(invocation, "--for"));
-    emit_object_end(&emit);
+    json_writer_init(&writer, body, false);
+    json_write_object(&writer);
+    json_write_text(&writer, "module",
+                    equals == NULL ? SLICE("all")
+                                   : slice_of(argument, (size_t)(equals - argument)));
+    json_write_text(&writer, "level",
+                    slice_from_string(equals == NULL ? argument : equals + 1));
+    json_write_key(&writer, "for");
+    json_write_cstring(&writer, option_value(invocation, "--for"));
+    json_write_object_end(&writer);
 }
 
 static int request_node(struct invocation *invocation, const char *node,
-                        struct answer *ret_response)
+                        struct admin_reply *ret_response)
 {
     struct buffer target, body;
 
@@ -40,7 +41,7 @@ static int request_node(struct invocation *invocation, const char *node,
 }
 
 /* Replaces the list of members in `all` with the log levels of each member. */
-static int request_all(struct invocation *invocation, struct answer *all)
+static int request_all(struct invocation *invocation, struct admin_reply *all)
 {
     struct value *list = value_get(all->root, "members");
     int exit_code = EXIT_OK;
@@ -53,7 +54,7 @@ static int request_all(struct invocation *invocation, struct answer *all)
     for (; member != NULL && (exit_code == EXIT_OK || exit_code == EXIT_UNREACHABLE);
          member = member->next) {
         struct error err = ERROR_NONE;
-        struct answer response;
+        struct admin_reply response;
         char node[64];
         snprintf(node, sizeof node, "%.*s", SLICE_ARG(value_text(member, "name")));
         int node_exit_code = request_node(invocation, node, &response);
@@ -69,13 +70,13 @@ static int request_all(struct invocation *invocation, struct answer *all)
             item->next = NULL;
             value_append(list, item);
         }
-        answer_free(&response);
+        admin_reply_free(&response);
     }
     return exit_code;
 }
 
 /* After a change, prints only the levels that differ from gwd.yaml. */
-static void print(const struct invocation *invocation, const struct answer *response)
+static void print(const struct invocation *invocation, const struct admin_reply *response)
 {
     static const char *const headings[] = {"NODE", "MODULE", "LEVEL", "FOR"};
     const struct value *items = value_get(response->root, "items");
@@ -105,7 +106,7 @@ static int run_log_level(struct invocation *invocation)
 {
     const char *node = option_value(invocation, "--node");
     const bool is_all = node != NULL && strcmp(node, "all") == 0;
-    struct answer response;
+    struct admin_reply response;
     int exit_code = is_all ? client_get(invocation, SLICE("/v1/cluster/members"), &response)
                            : request_node(invocation, node, &response);
 
@@ -114,7 +115,7 @@ static int run_log_level(struct invocation *invocation)
     if (is_all)
         exit_code = request_all(invocation, &response);
     print(invocation, &response);
-    answer_free(&response);
+    admin_reply_free(&response);
     return exit_code;
 }
 

@@ -158,17 +158,17 @@ static double quantile(const struct flow *flow, double share)
     return 0;
 }
 
-static void emit_decimal(struct emit *emit, const char *key, double value)
+static void emit_decimal(struct json_writer *writer, const char *key, double value)
 {
     char text[40];
     int size = snprintf(text, sizeof text, "%.1f", value);
 
-    emit_key(emit, key);
-    emit_raw(emit, slice_of(text, (size_t)size));
+    json_write_key(writer, key);
+    json_write_raw(writer, slice_of(text, (size_t)size));
 }
 
 /* Emits the service's first breaker that is not closed, as "open@eu". */
-static void emit_breaker(struct emit *emit, struct slice service,
+static void emit_breaker(struct json_writer *writer, struct slice service,
                          const struct value *breakers)
 {
     char text[160] = "closed";
@@ -182,34 +182,34 @@ static void emit_breaker(struct emit *emit, struct slice service,
                  SLICE_ARG(value_text(item, "region")));
         break;
     }
-    emit_key(emit, "breaker");
-    emit_cstring(emit, text);
+    json_write_key(writer, "breaker");
+    json_write_cstring(writer, text);
 }
 
-static void emit_flows(struct emit *emit, const char *key, struct flows *flows,
+static void emit_flows(struct json_writer *writer, const char *key, struct flows *flows,
                        size_t shown, const struct value *breakers)
 {
     bool are_nodes = strcmp(key, "nodes") == 0, are_services = strcmp(key, "services") == 0;
 
     if (flows->count > 1 && !are_nodes)
         qsort(flows->items, flows->count, sizeof *flows->items, compare_flows);
-    emit_key(emit, key);
-    emit_array(emit);
+    json_write_key(writer, key);
+    json_write_array(writer);
     for (size_t i = 0; i < flows->count && i < shown; i++) {
         const struct flow *flow = &flows->items[i];
-        emit_object(emit);
-        emit_text(emit, "name", flow->name);
+        json_write_object(writer);
+        json_write_text(writer, "name", flow->name);
         if (are_nodes)
-            emit_text(emit, "region", flow->region);
-        emit_decimal(emit, "perSecond", flow->requests);
-        emit_decimal(emit, "failedPerSecond", flow->failed);
-        emit_decimal(emit, "p50Ms", quantile(flow, 0.5));
-        emit_decimal(emit, "p99Ms", quantile(flow, 0.99));
+            json_write_text(writer, "region", flow->region);
+        emit_decimal(writer, "perSecond", flow->requests);
+        emit_decimal(writer, "failedPerSecond", flow->failed);
+        emit_decimal(writer, "p50Ms", quantile(flow, 0.5));
+        emit_decimal(writer, "p99Ms", quantile(flow, 0.99));
         if (are_services)
-            emit_breaker(emit, flow->name, breakers);
-        emit_object_end(emit);
+            emit_breaker(writer, flow->name, breakers);
+        json_write_object_end(writer);
     }
-    emit_array_end(emit);
+    json_write_array_end(writer);
 }
 
 static void print_table(const struct value *root, const char *key, const char *heading,
@@ -236,15 +236,15 @@ static void show(const struct invocation *invocation, struct view *view,
 {
     struct error err = ERROR_NONE;
     struct buffer text;
-    struct emit emit;
+    struct json_writer writer;
 
     buffer_init(&text, 0);
-    emit_init(&emit, &text, false);
-    emit_object(&emit);
-    emit_flows(&emit, "nodes", &view->nodes, NODES_MAX, NULL);
-    emit_flows(&emit, "routes", &view->routes, SHOWN, NULL);
-    emit_flows(&emit, "services", &view->services, SHOWN, breakers);
-    emit_object_end(&emit);
+    json_writer_init(&writer, &text, false);
+    json_write_object(&writer);
+    emit_flows(&writer, "nodes", &view->nodes, NODES_MAX, NULL);
+    emit_flows(&writer, "routes", &view->routes, SHOWN, NULL);
+    emit_flows(&writer, "services", &view->services, SHOWN, breakers);
+    json_write_object_end(&writer);
     const struct value *root = json_read(&view->arena, buffer_slice(&text), &err);
     if (root != NULL && !output_tree(invocation, root)) {
         if (!is_once && isatty(STDOUT_FILENO))
@@ -262,14 +262,14 @@ static void show(const struct invocation *invocation, struct view *view,
 
 struct source {
     struct client *client;
-    struct answer last;
+    struct admin_reply last;
     bool has_last;
 };
 
-static bool fetch(struct client *client, struct slice target, struct answer *ret_response,
-                  struct error *err)
+static bool fetch(struct client *client, struct slice target,
+                  struct admin_reply *ret_response, struct error *err)
 {
-    const struct call request = {.method = "GET", .target = target};
+    const struct admin_request request = {.method = "GET", .target = target};
 
     if (client_request(client, &request, ret_response, err) != GW_OK)
         return false;
@@ -278,7 +278,7 @@ static bool fetch(struct client *client, struct slice target, struct answer *ret
     error_set(err, ret_response->status == 404 ? GW_NOT_FOUND : GW_FAILED,
               "a node responded with status %d to '%.*s'", ret_response->status,
               SLICE_ARG(target));
-    answer_free(ret_response);
+    admin_reply_free(ret_response);
     return false;
 }
 
@@ -290,14 +290,14 @@ static size_t poll_nodes(struct source *sources, size_t count, struct view *view
     size_t responding = 0;
 
     for (size_t i = 0; i < count; i++) {
-        struct answer now;
+        struct admin_reply now;
         if (!fetch(sources[i].client, SLICE("/v1/traffic"), &now, err))
             continue;
         responding++;
         if (sources[i].has_last) {
             if (view != NULL)
                 add_node(view, now.root, sources[i].last.root);
-            answer_free(&sources[i].last);
+            admin_reply_free(&sources[i].last);
         }
         sources[i].last = now;
         sources[i].has_last = true;
@@ -309,7 +309,7 @@ static int refresh(const struct invocation *invocation, struct source *sources,
                    size_t count, bool is_once)
 {
     struct view view = {0};
-    struct answer breakers;
+    struct admin_reply breakers;
     struct error err = ERROR_NONE;
     bool has_breakers = false;
 
@@ -325,7 +325,7 @@ static int refresh(const struct invocation *invocation, struct source *sources,
         show(invocation, &view, has_breakers ? value_get(breakers.root, "breakers") : NULL,
              is_once);
     if (has_breakers)
-        answer_free(&breakers);
+        admin_reply_free(&breakers);
     table_deinit(&view.nodes.by_name);
     table_deinit(&view.routes.by_name);
     table_deinit(&view.services.by_name);
@@ -361,7 +361,7 @@ static int run_top(struct invocation *invocation)
     }
     for (size_t i = 0; i < count; i++) {
         if (sources[i].has_last)
-            answer_free(&sources[i].last);
+            admin_reply_free(&sources[i].last);
         client_close(sources[i].client);
     }
     return exit_code;

@@ -171,7 +171,7 @@ static enum result apply_log(struct txn *txn, uint64_t applied)
     enum result result = GW_OK;
 
     for (uint64_t index = applied + 1; result == GW_OK; index++) {
-        struct store_answer response = {0};
+        struct store_apply_result response = {0};
         struct store_entry entry;
         struct slice stored;
         struct buffer copy;

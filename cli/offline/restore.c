@@ -131,7 +131,7 @@ static enum result begin_history(struct restoring *restoring, struct txn *txn,
     if (result == GW_OK)
         result = history_recount(txn);
     buffer_init(&entry, 0);
-    history_pack_header(&entry, format_spoken, &header);
+    history_pack_header(&entry, format_supported, &header);
     if (result == GW_OK && entry.failed)
         result = GW_NO_MEMORY;
     if (result == GW_OK)
@@ -154,7 +154,7 @@ static enum result write_state(struct restoring *restoring, struct txn *txn,
     if (result == GW_OK)
         result = put_records(restoring, txn, records);
     if (result == GW_OK)
-        result = format_put(txn, restoring->index, format_spoken);
+        result = format_put(txn, restoring->index, format_supported);
     if (result == GW_OK)
         result = record_state_get(txn, &state);
     if (result != GW_OK)

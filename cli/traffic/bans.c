@@ -23,7 +23,7 @@ static struct slice format_evidence(const struct value *ban, char *out, size_t s
     return used == 0 ? SLICE("-") : slice_of(out, used);
 }
 
-static void print_list(const struct answer *response)
+static void print_list(const struct admin_reply *response)
 {
     static const char *const heads[] = {"CIDR",  "BY",    "EVIDENCE", "REASON",
                                         "SINCE", "UNTIL", "ACTION"};
@@ -48,7 +48,7 @@ static void print_list(const struct answer *response)
 
 static int run_bans_list(struct invocation *invocation)
 {
-    struct answer response;
+    struct admin_reply response;
     int exit_code = client_get(invocation, SLICE("/v1/bans"), &response);
 
     if (exit_code != EXIT_OK)
@@ -58,7 +58,7 @@ static int run_bans_list(struct invocation *invocation)
     } else if (!output_tree(invocation, response.root)) {
         print_list(&response);
     }
-    answer_free(&response);
+    admin_reply_free(&response);
     return EXIT_OK;
 }
 
@@ -66,22 +66,22 @@ static int run_bans_add(struct invocation *invocation)
 {
     const char *reason = option_value(invocation, "--reason"),
                *time = option_value(invocation, "--for");
-    struct answer response;
+    struct admin_reply response;
     struct buffer body;
-    struct emit emit;
+    struct json_writer writer;
 
     if (reason == NULL || time == NULL)
         return fail_help(invocation->command, "--reason and --for are required");
     buffer_init(&body, 4096);
-    emit_init(&emit, &body, false);
-    emit_object(&emit);
-    emit_key(&emit, "cidr");
-    emit_cstring(&emit, invocation->arguments[0]);
-    emit_key(&emit, "for");
-    emit_cstring(&emit, time);
-    emit_key(&emit, "reason");
-    emit_cstring(&emit, reason);
-    emit_object_end(&emit);
+    json_writer_init(&writer, &body, false);
+    json_write_object(&writer);
+    json_write_key(&writer, "cidr");
+    json_write_cstring(&writer, invocation->arguments[0]);
+    json_write_key(&writer, "for");
+    json_write_cstring(&writer, time);
+    json_write_key(&writer, "reason");
+    json_write_cstring(&writer, reason);
+    json_write_object_end(&writer);
     int exit_code =
         client_post(invocation, SLICE("/v1/bans"), buffer_slice(&body), &response);
     buffer_deinit(&body);
@@ -89,7 +89,7 @@ static int run_bans_add(struct invocation *invocation)
         return exit_code;
     if (!output_tree(invocation, response.root) && !invocation->quiet)
         printf("%s is banned\n", invocation->arguments[0]);
-    answer_free(&response);
+    admin_reply_free(&response);
     return EXIT_OK;
 }
 

@@ -8,7 +8,7 @@
 
 #define NAME_SIZE 128 /* two names and a colon */
 
-static const struct value *first_of(const struct answer *response, const char *list)
+static const struct value *first_of(const struct admin_reply *response, const char *list)
 {
     const struct value *items = value_get(response->root, list);
 
@@ -86,7 +86,7 @@ static void add_health(struct output_table *table, const struct value *item)
     output_cell(table, or_dash(item, "since"));
 }
 
-static void print_list(const struct answer *response, bool is_health)
+static void print_list(const struct admin_reply *response, bool is_health)
 {
     static const char *const of_breakers[] = {"SERVICE", "REGION", "STATE", "EVIDENCE",
                                               "REASON",  "SINCE",  "NEXT"};
@@ -108,7 +108,7 @@ static void print_list(const struct answer *response, bool is_health)
 static int list(struct invocation *invocation, bool is_health)
 {
     const char *selector = is_health ? option_value(invocation, "--selector") : NULL;
-    struct answer response;
+    struct admin_reply response;
     struct buffer target;
 
     buffer_init(&target, 0);
@@ -132,7 +132,7 @@ static int list(struct invocation *invocation, bool is_health)
     } else if (!output_tree(invocation, response.root)) {
         print_list(&response, is_health);
     }
-    answer_free(&response);
+    admin_reply_free(&response);
     return EXIT_OK;
 }
 
@@ -148,21 +148,21 @@ static int run_health_list(struct invocation *invocation)
 
 /* ---- overrides ---- */
 
-static void emit_option(struct emit *emit, const struct invocation *invocation,
+static void emit_option(struct json_writer *writer, const struct invocation *invocation,
                         const char *option, const char *key)
 {
     const char *value = option_value(invocation, option);
 
     if (value == NULL)
         return;
-    emit_key(emit, key);
-    emit_cstring(emit, value);
+    json_write_key(writer, key);
+    json_write_cstring(writer, value);
 }
 
 static int send_override(struct invocation *invocation, struct buffer *target,
                          struct buffer *body, const char *done)
 {
-    struct answer response;
+    struct admin_reply response;
     int exit_code =
         client_post(invocation, buffer_slice(target), buffer_slice(body), &response);
 
@@ -172,7 +172,7 @@ static int send_override(struct invocation *invocation, struct buffer *target,
         return exit_code;
     if (!output_tree(invocation, response.root) && !invocation->quiet)
         printf("%s %s\n", invocation->arguments[0], done);
-    answer_free(&response);
+    admin_reply_free(&response);
     return EXIT_OK;
 }
 
@@ -182,7 +182,7 @@ static int override_breaker(struct invocation *invocation, const char *verb,
     bool needs_reason = option_value(invocation, "--reason") == NULL ||
                         option_value(invocation, "--for") == NULL;
     struct buffer target, body;
-    struct emit emit;
+    struct json_writer writer;
 
     if (needs_reason && invocation->command->options != NULL)
         return fail_help(invocation->command, "--reason and --for are required");
@@ -191,11 +191,11 @@ static int override_breaker(struct invocation *invocation, const char *verb,
     target_encode(&target, slice_from_string(invocation->arguments[0]));
     buffer_printf(&target, "/%s", verb);
     buffer_init(&body, 4096);
-    emit_init(&emit, &body, false);
-    emit_object(&emit);
-    emit_option(&emit, invocation, "--reason", "reason");
-    emit_option(&emit, invocation, "--for", "for");
-    emit_object_end(&emit);
+    json_writer_init(&writer, &body, false);
+    json_write_object(&writer);
+    emit_option(&writer, invocation, "--reason", "reason");
+    emit_option(&writer, invocation, "--for", "for");
+    json_write_object_end(&writer);
     return send_override(invocation, &target, &body, done);
 }
 
@@ -221,7 +221,7 @@ static int run_health_set(struct invocation *invocation)
     struct slice service, name = slice_from_string(invocation->arguments[0]);
     bool is_auto = slice_equal(slice_from_string(invocation->arguments[1]), SLICE("auto"));
     struct buffer target, body;
-    struct emit emit;
+    struct json_writer writer;
     char done[64];
 
     slice_next(&name, '/', &service);
@@ -234,17 +234,17 @@ static int run_health_set(struct invocation *invocation)
     buffer_init(&target, 64);
     buffer_append_slice(&target, SLICE("/v1/health"));
     buffer_init(&body, 4096);
-    emit_init(&emit, &body, false);
-    emit_object(&emit);
-    emit_key(&emit, "service");
-    emit_string(&emit, service);
-    emit_key(&emit, "endpoint");
-    emit_string(&emit, name);
-    emit_key(&emit, "state");
-    emit_cstring(&emit, invocation->arguments[1]);
-    emit_option(&emit, invocation, "--reason", "reason");
-    emit_option(&emit, invocation, "--for", "for");
-    emit_object_end(&emit);
+    json_writer_init(&writer, &body, false);
+    json_write_object(&writer);
+    json_write_key(&writer, "service");
+    json_write_string(&writer, service);
+    json_write_key(&writer, "endpoint");
+    json_write_string(&writer, name);
+    json_write_key(&writer, "state");
+    json_write_cstring(&writer, invocation->arguments[1]);
+    emit_option(&writer, invocation, "--reason", "reason");
+    emit_option(&writer, invocation, "--for", "for");
+    json_write_object_end(&writer);
     snprintf(done, sizeof done,
              is_auto ? "follows its health checks again" : "is held %.20s",
              invocation->arguments[1]);

@@ -37,20 +37,20 @@ static int run_drill_list(struct invocation *invocation)
     static const char *const headings[] = {"ID",  "TARGET", "AT",   "STATE", "END",
                                            "RTO", "RPO",    "LOST", "RESULT"};
     struct output_table table;
-    struct answer response;
+    struct admin_reply response;
     int exit_code = client_get(invocation, SLICE("/v1/drills"), &response);
 
     if (exit_code != EXIT_OK)
         return exit_code;
     if (output_tree(invocation, response.root)) {
-        answer_free(&response);
+        admin_reply_free(&response);
         return EXIT_OK;
     }
     const struct value *drills = value_get(response.root, "drills");
     response_print_age(&response, stdout);
     if (invocation->output == OUTPUT_NAME) {
         output_names(drills, "id");
-        answer_free(&response);
+        admin_reply_free(&response);
         return EXIT_OK;
     }
     output_table_init(&table, headings, 9);
@@ -72,7 +72,7 @@ static int run_drill_list(struct invocation *invocation)
                                                      : SLICE("missed"));
     }
     output_table_print(&table);
-    answer_free(&response);
+    admin_reply_free(&response);
     return EXIT_OK;
 }
 
@@ -127,7 +127,7 @@ static int print_report(struct invocation *invocation, const struct value *drill
 }
 
 static int get(struct invocation *invocation, const char *id, bool waits,
-               struct answer *ret_response)
+               struct admin_reply *ret_response)
 {
     struct buffer target;
 
@@ -143,13 +143,13 @@ static int get(struct invocation *invocation, const char *id, bool waits,
 
 static int run_drill_report(struct invocation *invocation)
 {
-    struct answer response;
+    struct admin_reply response;
     int exit_code = get(invocation, invocation->arguments[0], false, &response);
 
     if (exit_code != EXIT_OK)
         return exit_code;
     exit_code = print_report(invocation, response.root);
-    answer_free(&response);
+    admin_reply_free(&response);
     return exit_code;
 }
 
@@ -158,7 +158,7 @@ static int wait_for(struct invocation *invocation, const char *id)
     uint64_t last_response_ms = time_monotonic_ms();
 
     for (;;) {
-        struct answer response;
+        struct admin_reply response;
         int exit_code = get(invocation, id, true, &response);
         uint64_t now_ms = time_monotonic_ms();
         if (exit_code == EXIT_OK) {
@@ -168,7 +168,7 @@ static int wait_for(struct invocation *invocation, const char *id)
                 exit_code = print_report(invocation, response.root);
             else
                 exit_code = -1;
-            answer_free(&response);
+            admin_reply_free(&response);
             if (exit_code >= 0)
                 return exit_code;
         } else if (now_ms - last_response_ms > LOST_MS) {
@@ -179,31 +179,31 @@ static int wait_for(struct invocation *invocation, const char *id)
 }
 
 static int start_drill(struct invocation *invocation, bool is_dry_run,
-                       struct answer *ret_response)
+                       struct admin_reply *ret_response)
 {
     const char *region = option_value(invocation, "--region");
     const char *duration = option_value(invocation, "--for");
     struct buffer body;
-    struct emit emit;
+    struct json_writer writer;
 
     buffer_init(&body, 4096);
-    emit_init(&emit, &body, false);
-    emit_object(&emit);
-    emit_key(&emit, "kind");
-    emit_cstring(&emit, invocation->arguments[0]);
+    json_writer_init(&writer, &body, false);
+    json_write_object(&writer);
+    json_write_key(&writer, "kind");
+    json_write_cstring(&writer, invocation->arguments[0]);
     if (region != NULL) {
-        emit_key(&emit, "region");
-        emit_cstring(&emit, region);
+        json_write_key(&writer, "region");
+        json_write_cstring(&writer, region);
     }
     if (duration != NULL) {
-        emit_key(&emit, "for");
-        emit_cstring(&emit, duration);
+        json_write_key(&writer, "for");
+        json_write_cstring(&writer, duration);
     }
-    emit_key(&emit, "dryRun");
-    emit_bool(&emit, is_dry_run);
-    emit_key(&emit, "detach");
-    emit_bool(&emit, option_value(invocation, "--detach") != NULL);
-    emit_object_end(&emit);
+    json_write_key(&writer, "dryRun");
+    json_write_bool(&writer, is_dry_run);
+    json_write_key(&writer, "detach");
+    json_write_bool(&writer, option_value(invocation, "--detach") != NULL);
+    json_write_object_end(&writer);
     int exit_code =
         client_post(invocation, SLICE("/v1/drills"), buffer_slice(&body), ret_response);
     buffer_deinit(&body);
@@ -226,7 +226,7 @@ static int transfer_leadership(const struct invocation *invocation)
 
 static int run_drill_run(struct invocation *invocation)
 {
-    struct answer response;
+    struct admin_reply response;
     char id[64], target[128];
     int exit_code = start_drill(invocation, true, &response);
 
@@ -241,10 +241,10 @@ static int run_drill_run(struct invocation *invocation)
             printf("%s would affect %s for %.*s ms and is safe now (dry run)\n",
                    invocation->arguments[0], target,
                    SLICE_ARG(value_text(response.root, "forMs")));
-        answer_free(&response);
+        admin_reply_free(&response);
         return EXIT_OK;
     }
-    answer_free(&response);
+    admin_reply_free(&response);
     if (must_transfer && (exit_code = transfer_leadership(invocation)) != EXIT_OK)
         return exit_code;
     exit_code = start_drill(invocation, false, &response);
@@ -254,10 +254,10 @@ static int run_drill_run(struct invocation *invocation)
     if (option_value(invocation, "--detach") != NULL) {
         if (!output_tree(invocation, response.root))
             printf("%s\n", id);
-        answer_free(&response);
+        admin_reply_free(&response);
         return EXIT_OK;
     }
-    answer_free(&response);
+    admin_reply_free(&response);
     if (!invocation->quiet)
         fprintf(stderr,
                 "drill %s is running on %s; its faults are undone when this command ends\n",
@@ -268,7 +268,7 @@ static int run_drill_run(struct invocation *invocation)
 static int run_drill_abort(struct invocation *invocation)
 {
     struct buffer target;
-    struct answer response;
+    struct admin_reply response;
 
     buffer_init(&target, 1024);
     buffer_append_slice(&target, SLICE("/v1/drills/"));
@@ -280,7 +280,7 @@ static int run_drill_abort(struct invocation *invocation)
         return exit_code;
     if (!output_tree(invocation, response.root) && !invocation->quiet)
         printf("%s aborted\n", invocation->arguments[0]);
-    answer_free(&response);
+    admin_reply_free(&response);
     return EXIT_OK;
 }
 

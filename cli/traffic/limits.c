@@ -22,7 +22,7 @@ static void add_parts(struct output_table *table, const struct value *nodes)
     buffer_deinit(&text);
 }
 
-static const struct value *first_of(const struct answer *response, const char *key)
+static const struct value *first_of(const struct admin_reply *response, const char *key)
 {
     const struct value *items = value_get(response->root, key);
 
@@ -71,7 +71,7 @@ static void print_quotas(const struct value *first)
     }
 }
 
-static void print_list(const struct answer *response, bool has_key)
+static void print_list(const struct admin_reply *response, bool has_key)
 {
     const struct value *limits = first_of(response, "items"),
                        *quotas = first_of(response, "quotas");
@@ -91,7 +91,7 @@ static int run_limits_list(struct invocation *invocation)
 {
     const char *policy = option_value(invocation, "--policy"),
                *key = option_value(invocation, "--key");
-    struct answer response;
+    struct admin_reply response;
     struct buffer target;
 
     buffer_init(&target, 0);
@@ -107,7 +107,7 @@ static int run_limits_list(struct invocation *invocation)
         output_names(value_get(response.root, "items"), "policy");
     else if (!output_tree(invocation, response.root))
         print_list(&response, key != NULL);
-    answer_free(&response);
+    admin_reply_free(&response);
     return EXIT_OK;
 }
 

@@ -54,7 +54,7 @@ static void print_regions(const struct value *regions)
 
 static int run_region_list(struct invocation *invocation)
 {
-    struct answer response;
+    struct admin_reply response;
     int exit_code = client_get(invocation, SLICE("/v1/regions"), &response);
 
     if (exit_code != EXIT_OK)
@@ -67,11 +67,11 @@ static int run_region_list(struct invocation *invocation)
         else
             print_regions(regions);
     }
-    answer_free(&response);
+    admin_reply_free(&response);
     return EXIT_OK;
 }
 
-static const struct value *region_in(const struct answer *response, const char *name)
+static const struct value *region_in(const struct admin_reply *response, const char *name)
 {
     const struct value *regions = value_get(response->root, "regions");
 
@@ -84,28 +84,28 @@ static const struct value *region_in(const struct answer *response, const char *
 }
 
 static int request_change(struct invocation *invocation, const char *verb, bool is_dry_run,
-                          struct answer *ret_response)
+                          struct admin_reply *ret_response)
 {
     const char *over = option_value(invocation, "--over");
     struct buffer target, body;
-    struct emit emit;
+    struct json_writer writer;
 
     buffer_init(&target, 1024);
     buffer_append_slice(&target, SLICE("/v1/regions/"));
     target_encode(&target, slice_from_string(invocation->arguments[0]));
     buffer_printf(&target, "/%s", verb);
     buffer_init(&body, 1024);
-    emit_init(&emit, &body, false);
-    emit_object(&emit);
+    json_writer_init(&writer, &body, false);
+    json_write_object(&writer);
     if (over != NULL) {
-        emit_key(&emit, "over");
-        emit_cstring(&emit, over);
+        json_write_key(&writer, "over");
+        json_write_cstring(&writer, over);
     }
-    emit_key(&emit, "force");
-    emit_bool(&emit, option_value(invocation, "--force") != NULL);
-    emit_key(&emit, "dryRun");
-    emit_bool(&emit, is_dry_run);
-    emit_object_end(&emit);
+    json_write_key(&writer, "force");
+    json_write_bool(&writer, option_value(invocation, "--force") != NULL);
+    json_write_key(&writer, "dryRun");
+    json_write_bool(&writer, is_dry_run);
+    json_write_object_end(&writer);
     int exit_code =
         client_post(invocation, buffer_slice(&target), buffer_slice(&body), ret_response);
     buffer_deinit(&target);
@@ -114,7 +114,7 @@ static int request_change(struct invocation *invocation, const char *verb, bool 
 }
 
 /* Prints the regions that would receive the traffic: all other active ones. */
-static void print_receivers(const struct answer *response, const char *name)
+static void print_receivers(const struct admin_reply *response, const char *name)
 {
     const struct value *regions = value_get(response->root, "regions");
 
@@ -131,7 +131,7 @@ static void print_receivers(const struct answer *response, const char *name)
 }
 
 static int wait_for(struct invocation *invocation, const char *name, const char *state,
-                    struct answer *response)
+                    struct admin_reply *response)
 {
     const uint64_t deadline_ms =
         time_monotonic_ms() +
@@ -143,11 +143,11 @@ static int wait_for(struct invocation *invocation, const char *name, const char 
             return fail(GW_TIMEOUT, "gwctl region list",
                         "region '%s' is still %.*s; the change remains in effect", name,
                         SLICE_ARG(value_text(region_in(response, name), "state")));
-        answer_free(response);
+        admin_reply_free(response);
         progress_pause(PAUSE_US, "waiting for %s to be %s", name, state);
         int exit_code = client_get(invocation, SLICE("/v1/regions"), response);
         if (exit_code != EXIT_OK) {
-            answer_init(response);
+            admin_reply_init(response);
             return exit_code;
         }
     }
@@ -159,7 +159,7 @@ static int run_verb(struct invocation *invocation, const char *verb, const char 
     const char *name = invocation->arguments[0];
     bool is_dry_run = option_value(invocation, "--dry-run") != NULL;
     bool is_plain = invocation->output == OUTPUT_TABLE || invocation->output == OUTPUT_WIDE;
-    struct answer response;
+    struct admin_reply response;
     int exit_code = request_change(invocation, verb, true, &response);
 
     if (exit_code != EXIT_OK)
@@ -167,7 +167,7 @@ static int run_verb(struct invocation *invocation, const char *verb, const char 
     if (is_plain && !invocation->quiet)
         print_receivers(&response, name);
     if (!is_dry_run) {
-        answer_free(&response);
+        admin_reply_free(&response);
         exit_code = request_change(invocation, verb, false, &response);
         if (exit_code != EXIT_OK)
             return exit_code;
@@ -179,7 +179,7 @@ static int run_verb(struct invocation *invocation, const char *verb, const char 
         printf("%s %.*s%s\n", name,
                SLICE_ARG(value_text(region_in(&response, name), "state")),
                is_dry_run ? ", unchanged (dry run)" : "");
-    answer_free(&response);
+    admin_reply_free(&response);
     return exit_code;
 }
 

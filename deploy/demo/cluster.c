@@ -37,7 +37,7 @@ struct node *reap(int *ret_status)
                 ended = &demo.node[i];
                 *ret_status = status;
             }
-        for (size_t i = 0; i < demo.play->upstream_count; i++)
+        for (size_t i = 0; i < demo.example->upstream_count; i++)
             if (demo.up[i].pid == pid)
                 demo.up[i].pid = 0;
     }
@@ -65,7 +65,7 @@ static bool wait_for_port(const struct port *port, const pid_t *pid)
 static bool start_upstream(size_t index)
 {
     struct upstream *up = &demo.up[index];
-    const struct upstream_role *role = &demo.play->upstreams[index];
+    const struct upstream_role *role = &demo.example->upstreams[index];
     char listen[64], files[2][PATH_MAX];
     const char *argv[10] = {demo.upstream, "--listen", listen, "--name", role->name};
 
@@ -97,15 +97,15 @@ static bool start_node(size_t index)
     const char *make[] = {"cluster",
                           is_first ? "init" : "join",
                           is_first ? "--cluster" : "--wait",
-                          is_first ? demo.play->name : "30s",
+                          is_first ? demo.example->name : "30s",
                           is_first ? "--token-out" : "--token-file",
                           demo.token,
                           "--data-dir",
                           node->directory,
                           "--name",
-                          cast[index].name,
+                          node_roles[index].name,
                           "--region",
-                          cast[index].region,
+                          node_roles[index].region,
                           "--peer",
                           peer,
                           "--peer-listen",
@@ -116,7 +116,7 @@ static bool start_node(size_t index)
                           health,
                           "--listener",
                           listener,
-                          demo.play->has_tls ? "--listener" : NULL,
+                          demo.example->has_tls ? "--listener" : NULL,
                           secure,
                           NULL};
     if (!gwctl(output, sizeof output, make))
@@ -138,13 +138,13 @@ static bool make_properties(void)
     char output[4096], path[PATH_MAX], line[512];
     const char *argv[] = {demo.properties, demo.work, NULL};
 
-    if (demo.play->properties == NULL)
+    if (demo.example->properties == NULL)
         return true;
     if (process_run(argv, demo.log, output, sizeof output, START_MS) != 0) {
         fprintf(stderr, "demo: '%s' failed\n", demo.properties);
         return false;
     }
-    text(demo.yaml, sizeof demo.yaml, "%s/%s.yaml", demo.work, demo.play->name);
+    text(demo.yaml, sizeof demo.yaml, "%s/%s.yaml", demo.work, demo.example->name);
     text(path, sizeof path, "%s/variables", demo.work);
     FILE *file = fopen(path, "r");
     while (file != NULL && fgets(line, sizeof line, file) != NULL) {
@@ -164,8 +164,8 @@ static bool apply_example(void)
 {
     char output[4096], endpoint[PATH_MAX + 8], voters[16];
 
-    for (size_t i = 0; i < demo.play->upstream_count; i++) {
-        const struct upstream_role *role = &demo.play->upstreams[i];
+    for (size_t i = 0; i < demo.example->upstream_count; i++) {
+        const struct upstream_role *role = &demo.example->upstreams[i];
         char value[64];
         text(value, sizeof value, "%s%d%s", role->before, demo.up[i].port.number,
              role->after);
@@ -190,8 +190,8 @@ static bool every_node_serves(void)
     int status;
 
     for (size_t i = 0; i < demo.nodes; i++)
-        while (traffic_once(demo.node[i].proxy.number, demo.play->route_host,
-                            demo.play->route_path) != 200) {
+        while (traffic_once(demo.node[i].proxy.number, demo.example->route_host,
+                            demo.example->route_path) != 200) {
             reap(&status);
             if (process_stop_wanted() || demo.node[i].pid == 0 || now_ms() > end_at ||
                 log_says_in_use(demo.node[i].log))
@@ -206,16 +206,17 @@ static bool hold_ports(bool usual)
 {
     bool all = true;
 
-    for (size_t i = 0; i < demo.play->upstream_count; i++)
+    for (size_t i = 0; i < demo.example->upstream_count; i++)
         all = all && ports_hold(&demo.up[i].port, usual ? 9001 + (int)i : 0);
     for (size_t i = 0; i < demo.nodes; i++) {
         struct node *node = &demo.node[i];
         int tens = (int)i * 10;
-        all = all && ports_hold(&node->proxy, usual ? 8080 + (int)i : 0) &&
-              (!demo.play->has_tls || ports_hold(&node->tls, usual ? 8443 + (int)i : 0)) &&
-              ports_hold(&node->peer, usual ? 7000 + tens : 0) &&
-              ports_hold(&node->admin, usual ? 7001 + tens : 0) &&
-              ports_hold(&node->health, usual ? 7002 + tens : 0);
+        all =
+            all && ports_hold(&node->proxy, usual ? 8080 + (int)i : 0) &&
+            (!demo.example->has_tls || ports_hold(&node->tls, usual ? 8443 + (int)i : 0)) &&
+            ports_hold(&node->peer, usual ? 7000 + tens : 0) &&
+            ports_hold(&node->admin, usual ? 7001 + tens : 0) &&
+            ports_hold(&node->health, usual ? 7002 + tens : 0);
     }
     return all;
 }
@@ -233,15 +234,16 @@ bool start_all(bool usual)
     }
     text(demo.log, sizeof demo.log, "%s/demo.log", demo.work);
     text(demo.token, sizeof demo.token, "%s/token", demo.work);
-    for (size_t i = 0; i < demo.play->upstream_count; i++)
+    for (size_t i = 0; i < demo.example->upstream_count; i++)
         text(demo.up[i].log, sizeof demo.up[i].log, "%s/%s.log", demo.work,
-             demo.play->upstreams[i].name);
+             demo.example->upstreams[i].name);
     for (size_t i = 0; i < demo.nodes; i++) {
         struct node *node = &demo.node[i];
-        text(node->directory, sizeof node->directory, "%s/%s", demo.work, cast[i].name);
-        text(node->log, sizeof node->log, "%s/%s.log", demo.work, cast[i].name);
+        text(node->directory, sizeof node->directory, "%s/%s", demo.work,
+             node_roles[i].name);
+        text(node->log, sizeof node->log, "%s/%s.log", demo.work, node_roles[i].name);
         text(node->socket, sizeof node->socket, "%s/%s/admin.sock", demo.work,
-             cast[i].name);
+             node_roles[i].name);
     }
     if (!hold_ports(usual)) {
         fprintf(stderr, "demo: no free loopback ports\n");
@@ -249,14 +251,14 @@ bool start_all(bool usual)
     }
     if (!make_properties())
         return false;
-    for (size_t i = 0; i < demo.play->upstream_count; i++)
+    for (size_t i = 0; i < demo.example->upstream_count; i++)
         if (!start_upstream(i))
             return false;
     for (size_t i = 0; i < demo.nodes; i++)
         if (!start_node(i))
             return false;
     /* Wait only now, so that they all start in parallel. */
-    for (size_t i = 0; i < demo.play->upstream_count; i++)
+    for (size_t i = 0; i < demo.example->upstream_count; i++)
         if (!wait_for_port(&demo.up[i].port, &demo.up[i].pid))
             return false;
     for (size_t i = 0; i < demo.nodes; i++)
@@ -290,7 +292,7 @@ void end_all(void)
         char socket[64];
         process_kill(node->pid);
         node->pid = 0;
-        text(socket, sizeof socket, "%s/admin.sock", cast[i].name);
+        text(socket, sizeof socket, "%s/admin.sock", node_roles[i].name);
         if (inside)
             process_kill(process_behind_socket(socket, demo.gwd));
         ports_release(&node->proxy);
@@ -299,7 +301,7 @@ void end_all(void)
         ports_release(&node->admin);
         ports_release(&node->health);
     }
-    for (size_t i = 0; i < demo.play->upstream_count; i++) {
+    for (size_t i = 0; i < demo.example->upstream_count; i++) {
         process_kill(demo.up[i].pid);
         demo.up[i].pid = 0;
         ports_release(&demo.up[i].port);

@@ -22,7 +22,7 @@
 #include <time.h>
 #include <unistd.h>
 
-const struct role cast[NODES_MAX] = {
+const struct node_role node_roles[NODES_MAX] = {
     {"eu-1", "eu"}, {"us-1", "us"}, {"ap-1", "ap"}, {"eu-2", "eu"},
     {"us-2", "us"}, {"ap-2", "ap"}, {"eu-3", "eu"},
 };
@@ -99,7 +99,8 @@ static void watch(void)
         if (ended != NULL)
             say("%s has exited (%s %d); the others keep running. Restart it: %s --data-dir "
                 "%s",
-                cast[ended - demo.node].name, WIFSIGNALED(status) ? "signal" : "status",
+                node_roles[ended - demo.node].name,
+                WIFSIGNALED(status) ? "signal" : "status",
                 WIFSIGNALED(status) ? WTERMSIG(status) : WEXITSTATUS(status), demo.gwd,
                 ended->directory);
     }
@@ -138,7 +139,7 @@ static void usage(const char *what, const char *value)
 
 static void arguments(int argc, char **argv)
 {
-    demo.play = play_find("demo");
+    demo.example = example_find("demo");
     demo.nodes = 3;
     for (int i = 1; i < argc; i++) {
         const char *name = argv[i];
@@ -175,8 +176,8 @@ static void arguments(int argc, char **argv)
                 usage("--nodes takes 1 to 7, not", value);
             break;
         default:
-            demo.play = play_find(value);
-            if (demo.play == NULL)
+            demo.example = example_find(value);
+            if (demo.example == NULL)
                 usage("there is no such example:", value);
         }
     }
@@ -208,8 +209,8 @@ int main(int argc, char **argv)
     find(demo.gwd, demo.bin, "gwd");
     find(demo.gwctl, demo.bin, "gwctl");
     find(demo.upstream, demo.bin, "upstream");
-    if (demo.play->properties != NULL)
-        find(demo.properties, demo.examples, demo.play->properties);
+    if (demo.example->properties != NULL)
+        find(demo.properties, demo.examples, demo.example->properties);
     else
         find(demo.yaml, demo.examples, "demo.yaml");
     find(bin, demo.bin, "..");
@@ -234,7 +235,7 @@ int main(int argc, char **argv)
         if (ready || process_stop_wanted())
             break;
         bool clash = false;
-        for (size_t i = 0; i < demo.play->upstream_count; i++)
+        for (size_t i = 0; i < demo.example->upstream_count; i++)
             clash = clash || log_says_in_use(demo.up[i].log);
         for (size_t i = 0; i < demo.nodes; i++)
             clash = clash || log_says_in_use(demo.node[i].log);
@@ -242,7 +243,7 @@ int main(int argc, char **argv)
             show_log(demo.log);
             for (size_t i = 0; i < demo.nodes; i++)
                 show_log(demo.node[i].log);
-            for (size_t i = 0; i < demo.play->upstream_count; i++)
+            for (size_t i = 0; i < demo.example->upstream_count; i++)
                 show_log(demo.up[i].log);
             fprintf(stderr,
                     "demo: the cluster did not start; the ends of its logs are above\n");
@@ -261,8 +262,8 @@ int main(int argc, char **argv)
         for (size_t i = 0; i < demo.nodes; i++) {
             struct traffic *traffic = &demo.node[i].traffic;
             traffic->port = demo.node[i].proxy.number;
-            traffic->host = demo.play->route_host;
-            traffic->path = demo.play->route_path;
+            traffic->host = demo.example->route_host;
+            traffic->path = demo.example->route_path;
             traffic_start(traffic);
         }
         watch();

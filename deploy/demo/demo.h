@@ -17,10 +17,10 @@ enum {
     START_MS = 30000, /* per step; long enough for a busy machine */
 };
 
-struct role {
+struct node_role {
     const char *name, *region;
 };
-extern const struct role cast[NODES_MAX];
+extern const struct node_role node_roles[NODES_MAX];
 
 struct upstream_role {
     const char *name;
@@ -32,7 +32,7 @@ struct upstream_role {
     } files[2];                    /* optional */
 };
 /* An example: the upstreams that it needs, and the request to send. */
-struct play {
+struct example {
     const char *name;
     const char *properties; /* the program that creates its files; NULL: none */
     bool has_tls;           /* it has a Listener named https */
@@ -41,7 +41,7 @@ struct play {
     struct upstream_role upstreams[UPSTREAMS_MAX];
 };
 /* Returns NULL if no example has that name. */
-const struct play *play_find(const char *name);
+const struct example *example_find(const char *name);
 
 struct node {
     struct port proxy, tls, peer, admin, health;
@@ -59,7 +59,7 @@ struct upstream {
 struct demo {
     /* command-line options */
     const char *bin, *examples;
-    const struct play *play;
+    const struct example *example;
     long long for_ms; /* 0: until stopped */
     size_t nodes;
     bool json;

@@ -6,7 +6,7 @@
 #define HELLO(number) .variable = "GW_UP" number, .before = "", .after = ""
 #define ADDRESS(name) .variable = name, .before = "127.0.0.1:", .after = ""
 
-static const struct play plays[] = {
+static const struct example known_examples[] = {
     {.name = "demo",
      .route_host = "demo.example",
      .route_path = "/hello",
@@ -50,10 +50,10 @@ static const struct play plays[] = {
                     .after = ""}}},
 };
 
-const struct play *play_find(const char *name)
+const struct example *example_find(const char *name)
 {
-    for (size_t i = 0; i < sizeof plays / sizeof *plays; i++)
-        if (strcmp(plays[i].name, name) == 0)
-            return &plays[i];
+    for (size_t i = 0; i < sizeof known_examples / sizeof *known_examples; i++)
+        if (strcmp(known_examples[i].name, name) == 0)
+            return &known_examples[i];
     return NULL;
 }

@@ -88,9 +88,9 @@ void print_json(void)
         printf("%s{\"name\": \"%s\", \"pid\": %d, \"region\": \"%s\", \"proxy\": "
                "\"http://127.0.0.1:%d\", "
                "\"proxyTls\": ",
-               i > 0 ? ", " : "", cast[i].name, (int)node->pid, cast[i].region,
+               i > 0 ? ", " : "", node_roles[i].name, (int)node->pid, node_roles[i].region,
                node->proxy.number);
-        if (demo.play->has_tls)
+        if (demo.example->has_tls)
             printf("\"https://127.0.0.1:%d\"", node->tls.number);
         else
             fputs("null", stdout);
@@ -102,13 +102,14 @@ void print_json(void)
     }
     fputs("], \"upstreams\": [", stdout);
     for (size_t i = 0;
-         i < demo.play->upstream_count && demo.play->upstreams[i].service != NULL; i++)
+         i < demo.example->upstream_count && demo.example->upstreams[i].service != NULL;
+         i++)
         printf("%s{\"name\": \"%s\", \"pid\": %d, \"address\": \"127.0.0.1:%d\", "
                "\"service\": \"%s\"}",
-               i > 0 ? ", " : "", demo.play->upstreams[i].name, (int)demo.up[i].pid,
-               demo.up[i].port.number, demo.play->upstreams[i].service);
-    printf("], \"route\": {\"host\": \"%s\", \"path\": \"%s\"}}\n", demo.play->route_host,
-           demo.play->route_path);
+               i > 0 ? ", " : "", demo.example->upstreams[i].name, (int)demo.up[i].pid,
+               demo.up[i].port.number, demo.example->upstreams[i].service);
+    printf("], \"route\": {\"host\": \"%s\", \"path\": \"%s\"}}\n",
+           demo.example->route_host, demo.example->route_path);
     fflush(stdout);
 }
 
@@ -120,7 +121,7 @@ size_t leader(void)
     const char *ask[] = {"-e", endpoint, "-o", "json", "cluster", "leader", NULL};
     if (gwctl(output, sizeof output, ask))
         for (size_t i = 0; i < demo.nodes; i++) {
-            text(quoted, sizeof quoted, "\"%s\"", cast[i].name);
+            text(quoted, sizeof quoted, "\"%s\"", node_roles[i].name);
             if (strstr(output, quoted) != NULL)
                 return i;
         }
@@ -131,7 +132,7 @@ size_t leader(void)
 static void say_of_shop(void)
 {
     int port = demo.node[0].tls.number;
-    const char *work = demo.work, *host = demo.play->route_host;
+    const char *work = demo.work, *host = demo.example->route_host;
 
     say("  a customer's cart  curl -i --cacert %s/certs/ca.pem --resolve %s:%d:127.0.0.1 "
         "\\\n"
@@ -153,31 +154,32 @@ void print_for_people(size_t leading, long long took_ms)
         struct node *node = &demo.node[i];
         say("  %-5s pid %-7d proxy http://127.0.0.1:%d%s  metrics "
             "http://127.0.0.1:%d/metrics%s",
-            cast[i].name, (int)node->pid, node->proxy.number, demo.play->route_path,
-            node->health.number, i == leading ? "  (leader)" : "");
+            node_roles[i].name, (int)node->pid, node->proxy.number,
+            demo.example->route_path, node->health.number,
+            i == leading ? "  (leader)" : "");
     }
-    for (size_t i = 0; i < demo.play->upstream_count; i++) {
-        const char *service = demo.play->upstreams[i].service;
-        say("  %-9s pid %-7d %s%s at 127.0.0.1:%d", demo.play->upstreams[i].name,
+    for (size_t i = 0; i < demo.example->upstream_count; i++) {
+        const char *service = demo.example->upstreams[i].service;
+        say("  %-9s pid %-7d %s%s at 127.0.0.1:%d", demo.example->upstreams[i].name,
             (int)demo.up[i].pid, service == NULL ? "helper server" : "upstream of service ",
             service == NULL ? "" : service, demo.up[i].port.number);
     }
     say("  files in %s", demo.work);
     say("\nThings to try, in another terminal:\n");
     say("  a request          curl -i -H 'host: %s' http://127.0.0.1:%d%s",
-        demo.play->route_host, demo.node[0].proxy.number, demo.play->route_path);
-    if (demo.play->has_tls)
+        demo.example->route_host, demo.node[0].proxy.number, demo.example->route_path);
+    if (demo.example->has_tls)
         say_of_shop();
     say("  kill the leader    kill -9 %d; ./run gwctl cluster status",
         (int)demo.node[leading].pid);
     say("  start it again     %s --data-dir %s", demo.gwd, demo.node[leading].directory);
-    say("  explain a request  ./run gwctl explain GET http://%s%s", demo.play->route_host,
-        demo.play->route_path);
+    say("  explain a request  ./run gwctl explain GET http://%s%s",
+        demo.example->route_host, demo.example->route_path);
     say("  open a breaker     ./run gwctl breakers trip %s --reason demo --for 1m",
-        demo.play->upstreams[0].service);
+        demo.example->upstreams[0].service);
     say("  view the dashboard open the URL from: ./run gwctl dashboard");
     say("  list resources     ./run gwctl get all; ./run gwctl describe route %s",
-        demo.play->upstreams[0].service);
+        demo.example->upstreams[0].service);
     say("\nEach node gets 20 requests per second. Ctrl-C stops the demo and removes "
         "its files.");
 }
@@ -190,9 +192,10 @@ void print_counts(const char *when)
     for (size_t i = 0; i < demo.nodes && used < sizeof line; i++) {
         struct traffic *traffic = &demo.node[i].traffic;
         unsigned long refused = atomic_load(&traffic->refused);
-        int length = snprintf(
-            line + used, sizeof line - used, "%s%s %lu ok, %lu failed", i > 0 ? "; " : "",
-            cast[i].name, atomic_load(&traffic->answered), atomic_load(&traffic->failed));
+        int length =
+            snprintf(line + used, sizeof line - used, "%s%s %lu ok, %lu failed",
+                     i > 0 ? "; " : "", node_roles[i].name, atomic_load(&traffic->answered),
+                     atomic_load(&traffic->failed));
         used += length > 0 ? (size_t)length : 0;
         if (refused > 0 && used < sizeof line) {
             length = snprintf(line + used, sizeof line - used, ", %lu while down", refused);

@@ -83,9 +83,9 @@ static void add_chunked(struct text *out, const char *data, size_t size)
     text_string(out, "0\r\n\r\n");
 }
 
-void write_answer(struct text *out, const struct identity *identity,
-                  const struct request *request, const struct text *head,
-                  const struct text *kept)
+void write_response(struct text *out, const struct identity *identity,
+                    const struct request *request, const struct text *head,
+                    const struct text *kept)
 {
     struct text body = {0};
     unsigned status = request->status;

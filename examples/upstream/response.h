@@ -11,8 +11,8 @@ struct identity {
 };
 
 /* Writes a complete response to `out`. `kept` is the request body, for echo. */
-void write_answer(struct text *out, const struct identity *identity,
-                  const struct request *request, const struct text *head,
-                  const struct text *kept);
+void write_response(struct text *out, const struct identity *identity,
+                    const struct request *request, const struct text *head,
+                    const struct text *kept);
 
 #endif

@@ -135,8 +135,8 @@ static void answer(struct connection *connection)
         connection_reset(connection);
         return;
     }
-    write_answer(out, &server.identity, &connection->request, &connection->head,
-                 &connection->body);
+    write_response(out, &server.identity, &connection->request, &connection->head,
+                   &connection->body);
     if (connection->secure != NULL) {
         connection->sealed.size = 0;
         if (!secure_seal(connection->secure, out->data, out->size, &connection->sealed)) {

@@ -222,34 +222,34 @@ bool change_decode(struct change *change, const struct value *body,
     return diagnostics->errors == errors;
 }
 
-void change_emit(struct emit *emit, const struct change *change)
+void change_emit(struct json_writer *writer, const struct change *change)
 {
-    emit_object(emit);
-    emit_key(emit, "objects");
-    emit_array(emit);
+    json_write_object(writer);
+    json_write_key(writer, "objects");
+    json_write_array(writer);
     for (size_t i = 0; i < change->count; i++)
         if (change->items[i].resource != NULL)
-            resource_emit(emit, change->items[i].resource, RESOURCE_EXPORT);
-    emit_array_end(emit);
-    emit_key(emit, "delete");
-    emit_array(emit);
+            resource_emit(writer, change->items[i].resource, RESOURCE_EXPORT);
+    json_write_array_end(writer);
+    json_write_key(writer, "delete");
+    json_write_array(writer);
     for (size_t i = 0; i < change->count; i++) {
         const struct change_item *item = &change->items[i];
         if (item->resource != NULL)
             continue;
-        emit_object(emit);
-        emit_key(emit, "kind");
-        emit_cstring(emit, kind_name(item->kind));
-        emit_key(emit, "name");
-        emit_string(emit, item->name);
-        emit_object_end(emit);
+        json_write_object(writer);
+        json_write_key(writer, "kind");
+        json_write_cstring(writer, kind_name(item->kind));
+        json_write_key(writer, "name");
+        json_write_string(writer, item->name);
+        json_write_object_end(writer);
     }
-    emit_array_end(emit);
+    json_write_array_end(writer);
     if (change->message.size > 0) {
-        emit_key(emit, "message");
-        emit_string(emit, change->message);
+        json_write_key(writer, "message");
+        json_write_string(writer, change->message);
     }
-    emit_object_end(emit);
+    json_write_object_end(writer);
 }
 
 bool change_prune(struct change *change, const struct catalog *before,
@@ -316,7 +316,7 @@ bool change_compare(struct change *change, const struct catalog *before, uint64_
     return diagnostics->errors == errors;
 }
 
-const char *change_action_word(enum change_action action)
+const char *change_action_name(enum change_action action)
 {
     static const char *const words[] = {"created", "changed", "unchanged", "deleted"};
     return words[action];

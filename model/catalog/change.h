@@ -57,7 +57,7 @@ bool change_delete(struct change *change, enum kind kind, struct slice name);
 bool change_decode(struct change *change, const struct value *body,
                    struct diagnostics *diagnostics);
 /* The reverse of change_decode(). */
-void change_emit(struct emit *emit, const struct change *change);
+void change_emit(struct json_writer *writer, const struct change *change);
 /* Adds a delete for each resource of `before` that matches `selector` and that the
  * change does not put. */
 bool change_prune(struct change *change, const struct catalog *before,
@@ -75,6 +75,6 @@ const struct change_item *change_find(const struct change *change, enum kind kin
 /* Like change_find(), but also searches the broken items. */
 const struct change_item *change_given(const struct change *change, enum kind kind,
                                        struct slice name);
-const char *change_action_word(enum change_action action); /* "created" */
+const char *change_action_name(enum change_action action); /* "created" */
 
 #endif

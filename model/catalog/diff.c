@@ -12,13 +12,13 @@ struct diff {
 
 static void print_value(struct buffer *out, const struct value *value)
 {
-    struct emit emit;
+    struct json_writer writer;
     if (value->type == VALUE_SCALAR) {
         escape_controls(out, value->text, ESCAPE_ONE_LINE);
         return;
     }
-    emit_init(&emit, out, false);
-    value_emit(&emit, value);
+    json_writer_init(&writer, out, false);
+    value_emit(&writer, value);
 }
 
 static void print_line(struct diff *diff, const char *sign, struct slice path,
@@ -40,13 +40,13 @@ static void print_line(struct diff *diff, const char *sign, struct slice path,
 static bool is_equal(const struct value *a, const struct value *b)
 {
     struct buffer left, right;
-    struct emit emit;
+    struct json_writer writer;
     buffer_init(&left, 0);
     buffer_init(&right, 0);
-    emit_init(&emit, &left, false);
-    value_emit(&emit, a);
-    emit_init(&emit, &right, false);
-    value_emit(&emit, b);
+    json_writer_init(&writer, &left, false);
+    value_emit(&writer, a);
+    json_writer_init(&writer, &right, false);
+    value_emit(&writer, b);
     bool equal = slice_equal(buffer_slice(&left), buffer_slice(&right));
     buffer_deinit(&left);
     buffer_deinit(&right);

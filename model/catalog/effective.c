@@ -170,7 +170,8 @@ bool effective_policy(struct arena *arena, const struct catalog *catalog,
     return true;
 }
 
-static void emit_origin(struct emit *emit, const char *key, struct effective_origin origin)
+static void emit_origin(struct json_writer *writer, const char *key,
+                        struct effective_origin origin)
 {
     char text[200] = "default";
     struct buffer buffer;
@@ -181,38 +182,39 @@ static void emit_origin(struct emit *emit, const char *key, struct effective_ori
     if (origin.through != NULL)
         buffer_printf(&buffer, " of %s/%.*s", kind_name(origin.through->kind),
                       SLICE_ARG(origin.through->name));
-    emit_key(emit, key);
+    json_write_key(writer, key);
     if (buffer.size > 0)
-        emit_string(emit, buffer_slice(&buffer));
+        json_write_string(writer, buffer_slice(&buffer));
     else
-        emit_cstring(emit, text);
+        json_write_cstring(writer, text);
     buffer_deinit(&buffer);
 }
 
 /* Writes the field `name` of policy_schema, using a temporary struct for its value. */
-static void emit_row(struct emit *emit, const char *name, const struct policy_spec *holder)
+static void emit_row(struct json_writer *writer, const char *name,
+                     const struct policy_spec *holder)
 {
     const void *object = holder;
     const struct field *field =
         schema_field(&policy_schema, slice_from_string(name), &object);
-    emit_key(emit, "value");
-    schema_emit_field(emit, field, object, true);
+    json_write_key(writer, "value");
+    schema_emit_field(writer, field, object, true);
 }
 
-static void emit_section(struct emit *emit, const char *name,
+static void emit_section(struct json_writer *writer, const char *name,
                          const struct policy_spec *holder, struct effective_origin origin)
 {
-    emit_object(emit);
-    emit_row(emit, name, holder);
-    emit_origin(emit, "origin", origin);
+    json_write_object(writer);
+    emit_row(writer, name, holder);
+    emit_origin(writer, "origin", origin);
     if (origin.is_mandatory) {
-        emit_key(emit, "mandatory");
-        emit_bool(emit, true);
+        json_write_key(writer, "mandatory");
+        json_write_bool(writer, true);
     }
-    emit_object_end(emit);
+    json_write_object_end(writer);
 }
 
-void effective_emit(struct emit *emit, const struct effective *effective)
+void effective_emit(struct json_writer *writer, const struct effective *effective)
 {
     struct policy_spec holder = {
         .timeout_ms = effective->timeout_ms,
@@ -222,44 +224,44 @@ void effective_emit(struct emit *emit, const struct effective *effective)
         .importance = effective->importance,
         .body_bytes = effective->body_bytes,
     };
-    emit_object(emit);
-    emit_key(emit, "timeout");
-    emit_section(emit, "timeout", &holder, effective->timeout_origin);
-    emit_key(emit, "idle");
-    emit_section(emit, "idle", &holder, effective->idle_origin);
+    json_write_object(writer);
+    json_write_key(writer, "timeout");
+    emit_section(writer, "timeout", &holder, effective->timeout_origin);
+    json_write_key(writer, "idle");
+    emit_section(writer, "idle", &holder, effective->idle_origin);
     holder.idle_ms = effective->tunnel_idle_ms;
-    emit_key(emit, "tunnelIdle");
-    emit_section(emit, "idle", &holder, effective->idle_origin);
-    emit_key(emit, "responseHeaderTimeout");
-    emit_section(emit, "responseHeaderTimeout", &holder,
+    json_write_key(writer, "tunnelIdle");
+    emit_section(writer, "idle", &holder, effective->idle_origin);
+    json_write_key(writer, "responseHeaderTimeout");
+    emit_section(writer, "responseHeaderTimeout", &holder,
                  effective->response_header_timeout_origin);
-    emit_key(emit, "tcpKeepAlive");
-    emit_section(emit, "tcpKeepAlive", &holder, effective->tcp_keep_alive_origin);
-    emit_key(emit, "importance");
-    emit_section(emit, "importance", &holder, effective->importance_origin);
-    emit_key(emit, "bodyBytes");
-    emit_section(emit, "bodyBytes", &holder, effective->body_bytes_origin);
-#define X(member, type)                                                \
-    if (effective->member != NULL) {                                   \
-        const char *name = POLICY_SPEC_NAME(member);                   \
-        holder.member = effective->member;                             \
-        emit_key(emit, name);                                          \
-        emit_section(emit, name, &holder, effective->member##_origin); \
+    json_write_key(writer, "tcpKeepAlive");
+    emit_section(writer, "tcpKeepAlive", &holder, effective->tcp_keep_alive_origin);
+    json_write_key(writer, "importance");
+    emit_section(writer, "importance", &holder, effective->importance_origin);
+    json_write_key(writer, "bodyBytes");
+    emit_section(writer, "bodyBytes", &holder, effective->body_bytes_origin);
+#define X(member, type)                                                  \
+    if (effective->member != NULL) {                                     \
+        const char *name = POLICY_SPEC_NAME(member);                     \
+        holder.member = effective->member;                               \
+        json_write_key(writer, name);                                    \
+        emit_section(writer, name, &holder, effective->member##_origin); \
     }
     EFFECTIVE_SECTIONS(X)
 #undef X
-#define X(member, type)                                                           \
-    if (effective->member.count > 0) {                                            \
-        const char *name = POLICY_SPEC_NAME(member);                              \
-        emit_key(emit, name);                                                     \
-        emit_array(emit);                                                         \
-        for (size_t i = 0; i < effective->member.count; i++) {                    \
-            holder.member = effective->member.items[i].section;                   \
-            emit_section(emit, name, &holder, effective->member.items[i].origin); \
-        }                                                                         \
-        emit_array_end(emit);                                                     \
+#define X(member, type)                                                             \
+    if (effective->member.count > 0) {                                              \
+        const char *name = POLICY_SPEC_NAME(member);                                \
+        json_write_key(writer, name);                                               \
+        json_write_array(writer);                                                   \
+        for (size_t i = 0; i < effective->member.count; i++) {                      \
+            holder.member = effective->member.items[i].section;                     \
+            emit_section(writer, name, &holder, effective->member.items[i].origin); \
+        }                                                                           \
+        json_write_array_end(writer);                                               \
     }
     EFFECTIVE_STACKS(X)
 #undef X
-    emit_object_end(emit);
+    json_write_object_end(writer);
 }

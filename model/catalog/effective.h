@@ -84,6 +84,6 @@ bool effective_policy(struct arena *arena, const struct catalog *catalog,
                       const struct resource *listener, const struct resource *route,
                       struct effective *ret_effective);
 /* As JSON: {"timeout": {"value": "2s", "origin": "Policy/careful"}, ...}. */
-void effective_emit(struct emit *emit, const struct effective *effective);
+void effective_emit(struct json_writer *writer, const struct effective *effective);
 
 #endif

@@ -63,7 +63,7 @@ void reference_write_index(struct buffer *out)
                   "[File formats](../file-formats.md) explains how to write the values.\n\n"
                   "| Kind | Description |\n| --- | --- |\n");
     for (enum kind kind = 0; kind < KIND_COUNT; kind++)
-        buffer_printf(out, "| [%s](%s.md) | %s |\n", kind_name(kind), kind_word(kind),
+        buffer_printf(out, "| [%s](%s.md) | %s |\n", kind_name(kind), kind_key(kind),
                       kind_schema(kind)->help);
 }
 

@@ -103,11 +103,11 @@ void resource_unref(const struct resource *resource)
 
 static bool set_name(struct resource *resource, struct slice name)
 {
-    resource->key = arena_printf(&resource->arena, "%s/%.*s", kind_word(resource->kind),
+    resource->key = arena_printf(&resource->arena, "%s/%.*s", kind_key(resource->kind),
                                  SLICE_ARG(name));
     if (resource->key.data == NULL)
         return false;
-    resource->name = slice_from(resource->key, strlen(kind_word(resource->kind)) + 1);
+    resource->name = slice_from(resource->key, strlen(kind_key(resource->kind)) + 1);
     return true;
 }
 
@@ -334,18 +334,18 @@ void resource_pack(struct buffer *out, const struct resource *resource)
     schema_pack(out, kind_schema(resource->kind), resource->spec);
 }
 
-static bool unpack_pairs(struct arena *arena, struct wire *wire, struct pair **ret_pairs,
-                         size_t *ret_count)
+static bool unpack_pairs(struct arena *arena, struct unpack_reader *reader,
+                         struct pair **ret_pairs, size_t *ret_count)
 {
     size_t count, done = 0, capacity = 0;
     void *pairs = NULL;
-    if (!wire_read_map(wire, &count) || count > LIST_ITEMS_MAX)
+    if (!unpack_read_map(reader, &count) || count > LIST_ITEMS_MAX)
         return false;
     for (size_t i = 0; i < count; i++) {
         struct slice name, value;
         struct pair *pair = arena_grow(arena, &pairs, &done, &capacity, sizeof *pair);
-        if (pair == NULL || !wire_read_string(wire, &name) ||
-            !wire_read_string(wire, &value))
+        if (pair == NULL || !unpack_read_string(reader, &name) ||
+            !unpack_read_string(reader, &value))
             return false;
         pair->name = arena_copy(arena, name);
         pair->value = arena_copy(arena, value);
@@ -358,13 +358,13 @@ static bool unpack_pairs(struct arena *arena, struct wire *wire, struct pair **r
 struct slice resource_packed_spec(struct slice value)
 {
     struct slice spec = {"", 0};
-    struct wire wire;
+    struct unpack_reader reader;
     size_t elements;
-    wire_init(&wire, value);
-    if (!wire_read_array(&wire, &elements) || elements < RECORD_ELEMENTS)
+    unpack_reader_init(&reader, value);
+    if (!unpack_read_array(&reader, &elements) || elements < RECORD_ELEMENTS)
         return spec;
     for (size_t i = 0; i < RECORD_ELEMENTS; i++)
-        if (!wire_skip(&wire, &spec))
+        if (!unpack_skip(&reader, &spec))
             return (struct slice){"", 0};
     return spec;
 }
@@ -372,27 +372,28 @@ struct slice resource_packed_spec(struct slice value)
 static bool unpack(struct resource *resource, void *spec, struct slice value,
                    struct error *err)
 {
-    struct wire wire;
+    struct unpack_reader reader;
     size_t elements;
     uint64_t format;
     struct slice by, bytes;
-    wire_init(&wire, value);
-    if (!wire_read_array(&wire, &elements) || elements < RECORD_ELEMENTS ||
-        !wire_read_u64(&wire, &format) || format != RECORD_FORMAT ||
-        !wire_read_u64(&wire, &resource->created_ms) ||
-        !wire_read_u64(&wire, &resource->updated_ms) || !wire_read_string(&wire, &by) ||
-        !unpack_pairs(&resource->arena, &wire, &resource->labels.items,
+    unpack_reader_init(&reader, value);
+    if (!unpack_read_array(&reader, &elements) || elements < RECORD_ELEMENTS ||
+        !unpack_read_u64(&reader, &format) || format != RECORD_FORMAT ||
+        !unpack_read_u64(&reader, &resource->created_ms) ||
+        !unpack_read_u64(&reader, &resource->updated_ms) ||
+        !unpack_read_string(&reader, &by) ||
+        !unpack_pairs(&resource->arena, &reader, &resource->labels.items,
                       &resource->labels.count) ||
-        !unpack_pairs(&resource->arena, &wire, &resource->annotations.items,
+        !unpack_pairs(&resource->arena, &reader, &resource->annotations.items,
                       &resource->annotations.count) ||
-        !wire_skip(&wire, &bytes)) {
+        !unpack_skip(&reader, &bytes)) {
         error_set(err, GW_DAMAGED, "malformed record");
         return false;
     }
     for (size_t i = RECORD_ELEMENTS; i < elements; i++)
-        if (!wire_skip(&wire, NULL))
+        if (!unpack_skip(&reader, NULL))
             break;
-    if (wire.failed || wire.rest.size > 0) {
+    if (reader.failed || reader.rest.size > 0) {
         error_set(err, GW_DAMAGED, "malformed end of record");
         return false;
     }
@@ -433,74 +434,74 @@ struct resource *resource_unpack(struct slice key, struct slice value,
 /* --- to JSON
  * ------------------------------------------------------------------------------ */
 
-static void emit_pairs(struct emit *emit, const char *key, const struct pair *pairs,
-                       size_t count)
+static void emit_pairs(struct json_writer *writer, const char *key,
+                       const struct pair *pairs, size_t count)
 {
     if (count == 0)
         return;
-    emit_key(emit, key);
-    emit_object(emit);
+    json_write_key(writer, key);
+    json_write_object(writer);
     for (size_t i = 0; i < count; i++) {
-        emit_key_slice(emit, pairs[i].name);
-        schema_emit_text(emit, pairs[i].value);
+        json_write_key_slice(writer, pairs[i].name);
+        schema_emit_text(writer, pairs[i].value);
     }
-    emit_object_end(emit);
+    json_write_object_end(writer);
 }
 
-static void emit_time(struct emit *emit, const char *key, uint64_t wall_ms)
+static void emit_time(struct json_writer *writer, const char *key, uint64_t wall_ms)
 {
     char text[TIME_TEXT_SIZE];
     time_format(wall_ms, text);
-    emit_key(emit, key);
-    emit_cstring(emit, text);
+    json_write_key(writer, key);
+    json_write_cstring(writer, text);
 }
 
-void resource_emit_members(struct emit *emit, const struct resource *resource,
+void resource_emit_members(struct json_writer *writer, const struct resource *resource,
                            enum resource_view view)
 {
-    emit_key(emit, "apiVersion");
-    emit_cstring(emit, GW_API_VERSION);
-    emit_key(emit, "kind");
-    emit_cstring(emit, kind_name(resource->kind));
-    emit_key(emit, "metadata");
-    emit_object(emit);
-    emit_key(emit, "name");
-    emit_string(emit, resource->name);
-    emit_pairs(emit, "labels", resource->labels.items, resource->labels.count);
-    emit_pairs(emit, "annotations", resource->annotations.items,
+    json_write_key(writer, "apiVersion");
+    json_write_cstring(writer, GW_API_VERSION);
+    json_write_key(writer, "kind");
+    json_write_cstring(writer, kind_name(resource->kind));
+    json_write_key(writer, "metadata");
+    json_write_object(writer);
+    json_write_key(writer, "name");
+    json_write_string(writer, resource->name);
+    emit_pairs(writer, "labels", resource->labels.items, resource->labels.count);
+    emit_pairs(writer, "annotations", resource->annotations.items,
                resource->annotations.count);
     if (view != RESOURCE_EXPORT) {
-        emit_key(emit, "revision");
-        emit_u64_string(emit, resource->mod_revision);
-        emit_key(emit, "createRevision");
-        emit_u64_string(emit, resource->create_revision);
-        emit_time(emit, "createdAt", resource->created_ms);
-        emit_time(emit, "updatedAt", resource->updated_ms);
-        emit_key(emit, "updatedBy");
-        emit_string(emit, resource->updated_by);
+        json_write_key(writer, "revision");
+        json_write_u64_string(writer, resource->mod_revision);
+        json_write_key(writer, "createRevision");
+        json_write_u64_string(writer, resource->create_revision);
+        emit_time(writer, "createdAt", resource->created_ms);
+        emit_time(writer, "updatedAt", resource->updated_ms);
+        json_write_key(writer, "updatedBy");
+        json_write_string(writer, resource->updated_by);
     }
-    emit_object_end(emit);
-    emit_key(emit, "spec");
-    schema_emit(emit, kind_schema(resource->kind), resource->spec,
+    json_write_object_end(writer);
+    json_write_key(writer, "spec");
+    schema_emit(writer, kind_schema(resource->kind), resource->spec,
                 view == RESOURCE_EFFECTIVE);
 }
 
-void resource_emit(struct emit *emit, const struct resource *resource,
+void resource_emit(struct json_writer *writer, const struct resource *resource,
                    enum resource_view view)
 {
-    emit_object(emit);
-    resource_emit_members(emit, resource, view);
-    emit_object_end(emit);
+    json_write_object(writer);
+    resource_emit_members(writer, resource, view);
+    json_write_object_end(writer);
 }
 
 struct value *resource_value(struct arena *arena, const struct resource *resource)
 {
     struct buffer buffer;
-    struct emit emit;
+    struct json_writer writer;
     struct error err;
     buffer_init(&buffer, 0);
-    emit_init(&emit, &buffer, false);
-    resource_emit(&emit, resource, RESOURCE_EXPORT);
+    json_writer_init(&writer, &buffer, false);
+    resource_emit(&writer, resource, RESOURCE_EXPORT);
     struct value *value =
         buffer.failed ? NULL : json_read(arena, buffer_slice(&buffer), &err);
     buffer_deinit(&buffer);
@@ -511,7 +512,7 @@ struct value *resource_value(struct arena *arena, const struct resource *resourc
 
 bool resource_key(enum kind kind, struct slice name, char *out)
 {
-    struct slice word = slice_from_string(kind_word(kind));
+    struct slice word = slice_from_string(kind_key(kind));
     if (word.size + 1 + name.size >= RESOURCE_KEY_MAX)
         return false;
     memcpy(out, word.data, word.size);
@@ -529,7 +530,7 @@ bool resource_key_parse(struct slice key, enum kind *ret_kind, struct slice *ret
         return false;
     struct slice word = slice_sub(key, 0, slash), name = slice_from(key, slash + 1);
     for (int i = 0; i < KIND_COUNT; i++)
-        if (slice_equal(word, slice_from_string(kind_word((enum kind)i)))) {
+        if (slice_equal(word, slice_from_string(kind_key((enum kind)i)))) {
             *ret_kind = (enum kind)i;
             *ret_name = name;
             return name_is_valid(name);

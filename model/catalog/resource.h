@@ -96,7 +96,7 @@ enum resource_view {
     RESOURCE_GET,      /* also the metadata that the server adds */
     RESOURCE_EFFECTIVE /* also every default */
 };
-void resource_emit(struct emit *emit, const struct resource *resource,
+void resource_emit(struct json_writer *writer, const struct resource *resource,
                    enum resource_view view);
 /* Returns the resource as a document tree, for merge patches and `gwctl edit`. Returns
  * NULL if out of memory. */

@@ -5,7 +5,7 @@
 #include "model/catalog/resource.h"
 
 /* Writes what resource_emit() writes, into an object that the caller opens and closes. */
-void resource_emit_members(struct emit *emit, const struct resource *resource,
+void resource_emit_members(struct json_writer *writer, const struct resource *resource,
                            enum resource_view view);
 /* The table of `metadata`. */
 const struct schema *resource_metadata_schema(void);

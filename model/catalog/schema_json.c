@@ -17,7 +17,7 @@ struct definition {
 };
 
 struct writer {
-    struct emit *emit;
+    struct json_writer *json;
     struct arena arena;
     bool is_file;
     struct definition *definitions;
@@ -35,10 +35,10 @@ static struct json_style mandatory(const struct writer *writer)
     return (struct json_style){writer->is_file, false};
 }
 
-static void emit_json(struct emit *emit, const char *key, const char *json)
+static void emit_json(struct json_writer *writer, const char *key, const char *json)
 {
-    emit_key(emit, key);
-    emit_raw(emit, slice_from_string(json));
+    json_write_key(writer, key);
+    json_write_raw(writer, slice_from_string(json));
 }
 
 /* ---- names of definitions ---- */
@@ -80,7 +80,7 @@ static struct definition *add_definition(struct writer *writer, const struct sch
         definition = arena_grow(&writer->arena, (void **)&writer->definitions,
                                 &writer->count, &writer->capacity, sizeof *definition);
     if (definition == NULL || name.data == NULL) {
-        writer->emit->buffer->failed = true;
+        writer->json->buffer->failed = true;
         name = SLICE("");
     }
     if (definition != NULL)
@@ -111,20 +111,20 @@ static struct slice ref_of(struct writer *writer, struct slice name)
 
 static void emit_ref_object(struct writer *writer, struct slice name)
 {
-    emit_object(writer->emit);
-    emit_text(writer->emit, "$ref", ref_of(writer, name));
-    emit_object_end(writer->emit);
+    json_write_object(writer->json);
+    json_write_text(writer->json, "$ref", ref_of(writer, name));
+    json_write_object_end(writer->json);
 }
 
 /* Keywords beside "$ref" are ignored in both dialects, so the reference goes in "allOf". */
 static void emit_ref(struct writer *writer, struct slice name, struct json_style style)
 {
     if (style.is_file)
-        schema_json_type(writer->emit, OBJECT, style);
-    emit_key(writer->emit, "allOf");
-    emit_array(writer->emit);
+        schema_json_type(writer->json, OBJECT, style);
+    json_write_key(writer->json, "allOf");
+    json_write_array(writer->json);
     emit_ref_object(writer, name);
-    emit_array_end(writer->emit);
+    json_write_array_end(writer->json);
 }
 
 static void emit_table_ref(struct writer *writer, const struct schema *schema,
@@ -147,17 +147,17 @@ static void emit_value(struct writer *writer, const struct field *field,
         emit_ref(writer, field->type == FIELD_BLOB ? SLICE("Content") : SLICE("Secret"),
                  style);
     } else if (field->takes_secrets) {
-        emit_key(writer->emit, "oneOf");
-        emit_array(writer->emit);
-        emit_object(writer->emit);
-        schema_json_scalar(writer->emit, field, style);
-        emit_object_end(writer->emit);
-        emit_object(writer->emit);
+        json_write_key(writer->json, "oneOf");
+        json_write_array(writer->json);
+        json_write_object(writer->json);
+        schema_json_scalar(writer->json, field, style);
+        json_write_object_end(writer->json);
+        json_write_object(writer->json);
         emit_ref(writer, SLICE("Secret"), style);
-        emit_object_end(writer->emit);
-        emit_array_end(writer->emit);
+        json_write_object_end(writer->json);
+        json_write_array_end(writer->json);
     } else {
-        schema_json_scalar(writer->emit, field, style);
+        schema_json_scalar(writer->json, field, style);
     }
 }
 
@@ -179,8 +179,8 @@ static void emit_description(struct writer *writer, const struct field *field)
     if (field->initial != NULL)
         buffer_printf(&text, " Default: %s.", field->initial);
     if (text.size != 0)
-        emit_text(writer->emit, "description", slice_from(buffer_slice(&text), 1));
-    writer->emit->buffer->failed |= text.failed;
+        json_write_text(writer->json, "description", slice_from(buffer_slice(&text), 1));
+    writer->json->buffer->failed |= text.failed;
     buffer_deinit(&text);
 }
 
@@ -203,7 +203,7 @@ static bool may_be_null(const struct field *field)
 static void emit_field(struct writer *writer, const struct schema *schema,
                        const struct field *field)
 {
-    struct emit *emit = writer->emit;
+    struct json_writer *emit = writer->json;
     const struct json_style style =
         may_be_null(field) ? optional(writer) : mandatory(writer);
     const bool is_list = field->shape == FIELD_LIST;
@@ -212,7 +212,7 @@ static void emit_field(struct writer *writer, const struct schema *schema,
     /* Not for the API: a generated client would send its defaults, and a field that is set
      * overrides an inherited one. */
     if (writer->is_file && field->initial != NULL) {
-        emit_key(emit, "default");
+        json_write_key(emit, "default");
         schema_emit_field(emit, field, schema_usual(schema), false);
     }
     if (field->shape == FIELD_ONE) {
@@ -222,10 +222,10 @@ static void emit_field(struct writer *writer, const struct schema *schema,
     schema_json_type(emit, is_list ? "\"array\"" : OBJECT, style);
     if (field->required)
         emit_json(emit, is_list ? "minItems" : "minProperties", "1");
-    emit_key(emit, is_list ? "items" : "additionalProperties");
-    emit_object(emit);
+    json_write_key(emit, is_list ? "items" : "additionalProperties");
+    json_write_object(emit);
     emit_value(writer, field, mandatory(writer));
-    emit_object_end(emit);
+    json_write_object_end(emit);
 }
 
 /* ---- tables ---- */
@@ -236,15 +236,15 @@ static void emit_properties(struct writer *writer, const struct schema *schema)
         if (field->type == FIELD_INLINE) {
             emit_properties(writer, field->schema);
         } else if (field->type != FIELD_RESERVED) {
-            emit_key(writer->emit, field->name);
-            emit_object(writer->emit);
+            json_write_key(writer->json, field->name);
+            json_write_object(writer->json);
             emit_field(writer, schema, field);
-            emit_object_end(writer->emit);
+            json_write_object_end(writer->json);
         }
     }
 }
 
-static void emit_required(struct emit *emit, const struct schema *schema)
+static void emit_required(struct json_writer *writer, const struct schema *schema)
 {
     bool is_open = false;
 
@@ -252,69 +252,69 @@ static void emit_required(struct emit *emit, const struct schema *schema)
         if (!field->required)
             continue;
         if (!is_open) {
-            emit_key(emit, "required");
-            emit_array(emit);
+            json_write_key(writer, "required");
+            json_write_array(writer);
         }
         is_open = true;
-        emit_cstring(emit, field->name);
+        json_write_cstring(writer, field->name);
     }
     if (is_open)
-        emit_array_end(emit);
+        json_write_array_end(writer);
 }
 
 /* Writes a schema that holds if the object has the field, with a value other than null. */
 static void emit_is_set(struct writer *writer, const char *name)
 {
-    emit_raw(writer->emit,
-             arena_printf(&writer->arena,
-                          "{\"type\":\"object\",\"required\":[\"%s\"],"
-                          "\"properties\":{\"%s\":{\"not\":{\"type\":\"null\"}}}}",
-                          name, name));
+    json_write_raw(writer->json,
+                   arena_printf(&writer->arena,
+                                "{\"type\":\"object\",\"required\":[\"%s\"],"
+                                "\"properties\":{\"%s\":{\"not\":{\"type\":\"null\"}}}}",
+                                name, name));
 }
 
 /* The fields of which exactly one, or at least one, must be set. */
 static void emit_alternatives(struct writer *writer, const struct schema *schema)
 {
-    struct emit *emit = writer->emit;
+    struct json_writer *emit = writer->json;
     bool is_open = false;
 
     for (const struct field *field = schema->fields; field->name != NULL; field++) {
         if (!schema->one_of && field->required_unless == NULL)
             continue;
         if (!is_open) {
-            emit_key(emit, schema->one_of ? "oneOf" : "allOf");
-            emit_array(emit);
+            json_write_key(emit, schema->one_of ? "oneOf" : "allOf");
+            json_write_array(emit);
         }
         if (schema->one_of) {
             emit_is_set(writer, field->name);
         } else {
-            emit_object(emit);
-            emit_key(emit, "anyOf");
-            emit_array(emit);
+            json_write_object(emit);
+            json_write_key(emit, "anyOf");
+            json_write_array(emit);
             emit_is_set(writer, field->name);
             emit_is_set(writer, field->required_unless);
-            emit_array_end(emit);
-            emit_object_end(emit);
+            json_write_array_end(emit);
+            json_write_object_end(emit);
         }
         is_open = true;
     }
     if (schema->one_of) /* the whole section is left empty */
-        emit_raw(emit, SLICE("{\"type\":\"null\"}"));
+        json_write_raw(emit, SLICE("{\"type\":\"null\"}"));
     if (is_open)
-        emit_array_end(emit);
+        json_write_array_end(emit);
 }
 
 static void emit_table(struct writer *writer, const struct schema *schema)
 {
-    struct emit *emit = writer->emit;
+    struct json_writer *emit = writer->json;
 
     if (schema->help != NULL)
-        emit_text(emit, "description", slice_from_string(schema->help));
+        json_write_text(emit, "description", slice_from_string(schema->help));
     schema_json_type(emit, OBJECT, optional(writer));
-    emit_key(emit, "properties");
-    emit_object(emit);
+    json_write_key(emit, "properties");
+    json_write_object(emit);
     emit_properties(writer, schema);
-    emit_object_end(emit);
+    json_write_object_end(emit);
     emit_json(emit, "additionalProperties", "false");
     emit_required(emit, schema);
     if (writer->is_file) {
@@ -334,13 +334,13 @@ static void emit_content(struct writer *writer, bool is_secret)
         {"nodeFile", .type = FIELD_STRING, .help = "A file that each node reads."},
         {"inline", .type = FIELD_STRING, .help = "The content itself."},
         {"base64", .type = FIELD_STRING, .help = "A binary response body, in base64."}};
-    struct emit *emit = writer->emit;
+    struct json_writer *emit = writer->json;
 
-    emit_key(emit, is_secret ? "Secret" : "Content");
-    emit_object(emit);
+    json_write_key(emit, is_secret ? "Secret" : "Content");
+    json_write_object(emit);
     schema_json_type(emit, OBJECT, optional(writer));
-    emit_key(emit, "properties");
-    emit_object(emit);
+    json_write_key(emit, "properties");
+    json_write_object(emit);
     for (size_t i = 0; i < sizeof forms / sizeof forms[0]; i++) {
         const char *name = forms[i].name;
         if (is_secret && strcmp(name, "base64") == 0)
@@ -348,26 +348,26 @@ static void emit_content(struct writer *writer, bool is_secret)
         if (writer->is_file ? is_secret && strcmp(name, "inline") == 0
                             : strcmp(name, "file") == 0 || strcmp(name, "env") == 0)
             continue;
-        emit_key(emit, name);
-        emit_object(emit);
-        emit_text(emit, "description", slice_from_string(forms[i].help));
+        json_write_key(emit, name);
+        json_write_object(emit);
+        json_write_text(emit, "description", slice_from_string(forms[i].help));
         schema_json_scalar(emit, &forms[i], mandatory(writer));
-        emit_object_end(emit);
+        json_write_object_end(emit);
     }
-    emit_object_end(emit);
+    json_write_object_end(emit);
     emit_json(emit, "additionalProperties", "false");
     emit_json(emit, "minProperties", "1");
     emit_json(emit, "maxProperties", "1");
-    emit_object_end(emit);
+    json_write_object_end(emit);
 }
 
 static void emit_definitions(struct writer *writer)
 {
     for (size_t i = 0; i < writer->count; i++) {
-        emit_key_slice(writer->emit, writer->definitions[i].name);
-        emit_object(writer->emit);
+        json_write_key_slice(writer->json, writer->definitions[i].name);
+        json_write_object(writer->json);
         emit_table(writer, writer->definitions[i].schema);
-        emit_object_end(writer->emit);
+        json_write_object_end(writer->json);
     }
     emit_content(writer, false);
     emit_content(writer, true);
@@ -377,37 +377,37 @@ static void emit_definitions(struct writer *writer)
 
 static void emit_choice(struct writer *writer, const char *key, const char *const *values)
 {
-    emit_key(writer->emit, key);
-    emit_object(writer->emit);
+    json_write_key(writer->json, key);
+    json_write_object(writer->json);
     schema_json_scalar(
-        writer->emit, &(struct field){.type = FIELD_CHOICE, .values = values},
+        writer->json, &(struct field){.type = FIELD_CHOICE, .values = values},
         (struct json_style){.is_file = writer->is_file, .is_case_sensitive = true});
-    emit_object_end(writer->emit);
+    json_write_object_end(writer->json);
 }
 
 static void emit_kind(struct writer *writer, enum kind kind)
 {
     const struct schema *spec = kind_schema(kind);
-    struct emit *emit = writer->emit;
+    struct json_writer *emit = writer->json;
 
     if (spec->help != NULL)
-        emit_text(emit, "description", slice_from_string(spec->help));
+        json_write_text(emit, "description", slice_from_string(spec->help));
     schema_json_type(emit, OBJECT, mandatory(writer));
-    emit_key(emit, "properties");
-    emit_object(emit);
+    json_write_key(emit, "properties");
+    json_write_object(emit);
     emit_choice(writer, "apiVersion", (const char *const[]){GW_API_VERSION, NULL});
     emit_choice(writer, "kind", (const char *const[]){kind_name(kind), NULL});
-    emit_key(emit, "metadata");
-    emit_object(emit);
+    json_write_key(emit, "metadata");
+    json_write_object(emit);
     emit_table_ref(writer, resource_metadata_schema(), mandatory(writer));
-    emit_object_end(emit);
-    emit_key(emit, "spec");
-    emit_object(emit);
+    json_write_object_end(emit);
+    json_write_key(emit, "spec");
+    json_write_object(emit);
     emit_table_ref(writer, spec, needs_fields(spec) ? mandatory(writer) : optional(writer));
-    emit_object_end(emit);
+    json_write_object_end(emit);
     emit_json(emit, "status", "{\"description\":\"Set by the server. Writes ignore it.\"}");
     emit_json(emit, "source", "{\"description\":\"Writes ignore it.\"}");
-    emit_object_end(emit);
+    json_write_object_end(emit);
     if (writer->is_file) /* a place for YAML anchors, and an editor's schema link */
         emit_json(emit, "patternProperties", "{\"^x-\":{},\"^[$]schema$\":{}}");
     emit_json(emit, "additionalProperties", "false");
@@ -421,10 +421,10 @@ static void emit_all_kinds(struct writer *writer)
     for (enum kind kind = 0; kind < KIND_COUNT; kind++)
         define_kind(writer, kind);
     for (enum kind kind = 0; kind < KIND_COUNT; kind++) {
-        emit_key(writer->emit, kind_name(kind));
-        emit_object(writer->emit);
+        json_write_key(writer->json, kind_name(kind));
+        json_write_object(writer->json);
         emit_kind(writer, kind);
-        emit_object_end(writer->emit);
+        json_write_object_end(writer->json);
     }
 }
 
@@ -432,42 +432,42 @@ static void emit_all_kinds(struct writer *writer)
 static void emit_any_resource(struct writer *writer)
 {
     const char *names[KIND_COUNT + 1] = {NULL};
-    struct emit *emit = writer->emit;
+    struct json_writer *emit = writer->json;
 
     for (enum kind kind = 0; kind < KIND_COUNT; kind++)
         names[kind] = kind_name(kind);
-    emit_key(emit, "Resource");
-    emit_object(emit);
+    json_write_key(emit, "Resource");
+    json_write_object(emit);
     schema_json_type(emit, OBJECT, mandatory(writer));
-    emit_key(emit, "properties");
-    emit_object(emit);
+    json_write_key(emit, "properties");
+    json_write_object(emit);
     emit_choice(writer, "apiVersion", (const char *const[]){GW_API_VERSION, NULL});
     emit_choice(writer, "kind", names);
-    emit_object_end(emit);
+    json_write_object_end(emit);
     emit_json(emit, "required", "[\"apiVersion\",\"kind\",\"metadata\"]");
-    emit_key(emit, "allOf");
-    emit_array(emit);
+    json_write_key(emit, "allOf");
+    json_write_array(emit);
     for (enum kind kind = 0; kind < KIND_COUNT; kind++) {
         const struct slice condition = arena_printf(
             &writer->arena,
             "{\"required\":[\"kind\"],\"properties\":{\"kind\":{\"const\":\"%s\"}}}",
             names[kind]);
-        emit_object(emit);
-        emit_key(emit, "if");
-        emit_raw(emit, condition);
-        emit_key(emit, "then");
+        json_write_object(emit);
+        json_write_key(emit, "if");
+        json_write_raw(emit, condition);
+        json_write_key(emit, "then");
         emit_ref_object(writer, slice_from_string(names[kind]));
-        emit_object_end(emit);
+        json_write_object_end(emit);
     }
-    emit_array_end(emit);
-    emit_object_end(emit);
+    json_write_array_end(emit);
+    json_write_object_end(emit);
 }
 
 /* A document is empty, an array, a list (`kind: List`, or the output of `get`), or one
  * resource. */
 static void emit_any_document(struct writer *writer)
 {
-    struct emit *emit = writer->emit;
+    struct json_writer *emit = writer->json;
 
     emit_json(emit, "type", "[\"object\",\"array\",\"null\"]");
     emit_json(emit, "items", "{\"$ref\":\"#\"}");
@@ -478,13 +478,13 @@ static void emit_any_document(struct writer *writer)
     emit_json(emit, "then",
               "{\"properties\":{\"items\":"
               "{\"type\":[\"array\",\"null\"],\"items\":{\"$ref\":\"#\"}}}}");
-    emit_key(emit, "else");
+    json_write_key(emit, "else");
     emit_ref_object(writer, SLICE("Resource"));
 }
 
-static void writer_init(struct writer *writer, struct emit *emit, bool is_file)
+static void writer_init(struct writer *writer, struct json_writer *emit, bool is_file)
 {
-    *writer = (struct writer){.emit = emit, .is_file = is_file};
+    *writer = (struct writer){.json = emit, .is_file = is_file};
     arena_init(&writer->arena, 0, 0);
     define(writer, resource_metadata_schema(), SLICE("Metadata"), 0);
 }
@@ -505,7 +505,7 @@ static const struct field *find_field(const struct schema **schema, struct slice
     return NULL;
 }
 
-enum result schema_json_write(struct emit *emit, enum kind kind, struct slice path,
+enum result schema_json_write(struct json_writer *emit, enum kind kind, struct slice path,
                               struct error *err)
 {
     const struct schema *schema = kind_schema(kind);
@@ -521,11 +521,11 @@ enum result schema_json_write(struct emit *emit, enum kind kind, struct slice pa
                              SLICE_ARG(path));
     }
     writer_init(&writer, emit, true);
-    emit_object(emit);
-    emit_text(emit, "$schema", SLICE("http://json-schema.org/draft-07/schema#"));
-    emit_text(emit, "title",
-              arena_printf(&writer.arena, "Quorumgate %s",
-                           kind == KIND_NONE ? "resources" : kind_name(kind)));
+    json_write_object(emit);
+    json_write_text(emit, "$schema", SLICE("http://json-schema.org/draft-07/schema#"));
+    json_write_text(emit, "title",
+                    arena_printf(&writer.arena, "Quorumgate %s",
+                                 kind == KIND_NONE ? "resources" : kind_name(kind)));
     if (kind == KIND_NONE) {
         emit_any_document(&writer);
     } else {
@@ -535,33 +535,33 @@ enum result schema_json_write(struct emit *emit, enum kind kind, struct slice pa
         else
             emit_kind(&writer, kind);
     }
-    emit_key(emit, "definitions");
-    emit_object(emit);
+    json_write_key(emit, "definitions");
+    json_write_object(emit);
     if (kind == KIND_NONE) {
         emit_any_resource(&writer);
         emit_all_kinds(&writer);
     }
     emit_definitions(&writer);
-    emit_object_end(emit);
-    emit_object_end(emit);
+    json_write_object_end(emit);
+    json_write_object_end(emit);
     arena_deinit(&writer.arena);
     return emit->buffer->failed ? error_set(err, GW_NO_MEMORY, "write the schema") : GW_OK;
 }
 
-void schema_json_components(struct emit *emit)
+void schema_json_components(struct json_writer *emit)
 {
     struct writer writer;
 
     writer_init(&writer, emit, false);
-    emit_key(emit, "Resource");
-    emit_object(emit);
-    emit_key(emit, "oneOf");
-    emit_array(emit);
+    json_write_key(emit, "Resource");
+    json_write_object(emit);
+    json_write_key(emit, "oneOf");
+    json_write_array(emit);
     for (enum kind kind = 0; kind < KIND_COUNT; kind++)
         emit_ref_object(&writer, slice_from_string(kind_name(kind)));
-    emit_array_end(emit);
+    json_write_array_end(emit);
     emit_json(emit, "discriminator", "{\"propertyName\":\"kind\"}");
-    emit_object_end(emit);
+    json_write_object_end(emit);
     emit_all_kinds(&writer);
     emit_definitions(&writer);
     arena_deinit(&writer.arena);

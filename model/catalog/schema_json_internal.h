@@ -11,9 +11,10 @@ struct json_style {
 };
 
 /* Writes the keyword "type". `types` is a list of JSON strings without the brackets. */
-void schema_json_type(struct emit *emit, const char *types, struct json_style style);
+void schema_json_type(struct json_writer *writer, const char *types,
+                      struct json_style style);
 /* Writes the keywords that constrain one scalar value of the field. */
-void schema_json_scalar(struct emit *emit, const struct field *field,
+void schema_json_scalar(struct json_writer *writer, const struct field *field,
                         struct json_style style);
 /* Describes the syntax of the field's type, or returns NULL if it needs no description. */
 const char *schema_json_syntax(const struct field *field);

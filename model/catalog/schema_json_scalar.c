@@ -63,32 +63,34 @@ const char *schema_json_syntax(const struct field *field)
     return scalar_types[field->type].syntax;
 }
 
-void schema_json_type(struct emit *emit, const char *types, struct json_style style)
+void schema_json_type(struct json_writer *writer, const char *types,
+                      struct json_style style)
 {
     const bool is_list = style.is_nullable || strchr(types, ',') != NULL;
     char text[96];
 
     snprintf(text, sizeof text, "%s%s%s%s", is_list ? "[" : "", types,
              style.is_nullable ? ",\"null\"" : "", is_list ? "]" : "");
-    emit_key(emit, "type");
-    emit_raw(emit, slice_from_string(text));
+    json_write_key(writer, "type");
+    json_write_raw(writer, slice_from_string(text));
 }
 
-static void emit_pattern(struct emit *emit, const char *pattern, struct json_style style)
+static void emit_pattern(struct json_writer *writer, const char *pattern,
+                         struct json_style style)
 {
     char text[256];
 
     snprintf(text, sizeof text, "%s%s", pattern, style.is_file ? "|" VARIABLE : "");
-    emit_key(emit, "pattern");
-    emit_cstring(emit, text);
+    json_write_key(writer, "pattern");
+    json_write_cstring(writer, text);
 }
 
-static void emit_range(struct emit *emit, int64_t minimum, int64_t maximum)
+static void emit_range(struct json_writer *writer, int64_t minimum, int64_t maximum)
 {
-    emit_key(emit, "minimum");
-    emit_i64(emit, minimum);
-    emit_key(emit, "maximum");
-    emit_i64(emit, maximum);
+    json_write_key(writer, "minimum");
+    json_write_i64(writer, minimum);
+    json_write_key(writer, "maximum");
+    json_write_i64(writer, maximum);
 }
 
 /* Whether YAML reads the unquoted word as a number or a boolean. */
@@ -98,18 +100,19 @@ static bool is_typed_in_yaml(const char *word)
            strcmp(word, "false") == 0;
 }
 
-static void emit_enum(struct emit *emit, const struct field *field, struct json_style style)
+static void emit_enum(struct json_writer *writer, const struct field *field,
+                      struct json_style style)
 {
-    emit_key(emit, "enum");
-    emit_array(emit);
+    json_write_key(writer, "enum");
+    json_write_array(writer);
     for (const char *const *word = field->values; *word != NULL; word++) {
-        emit_cstring(emit, *word);
+        json_write_cstring(writer, *word);
         if (style.is_file && is_typed_in_yaml(*word))
-            emit_raw(emit, slice_from_string(*word));
+            json_write_raw(writer, slice_from_string(*word));
     }
     if (style.is_nullable)
-        emit_null(emit);
-    emit_array_end(emit);
+        json_write_null(writer);
+    json_write_array_end(writer);
 }
 
 /* JSON Schema patterns have no flag that ignores case. */
@@ -128,7 +131,7 @@ static void append_words_in_any_case(struct buffer *pattern, const char *const *
 }
 
 /* Editors complete from the "enum". The pattern has the other spellings. */
-static void emit_file_choice(struct emit *emit, const struct field *field,
+static void emit_file_choice(struct json_writer *writer, const struct field *field,
                              struct json_style style)
 {
     struct buffer pattern;
@@ -137,17 +140,17 @@ static void emit_file_choice(struct emit *emit, const struct field *field,
     if (!style.is_case_sensitive)
         append_words_in_any_case(&pattern, field->values);
     buffer_append_slice(&pattern, SLICE(VARIABLE));
-    emit_key(emit, "anyOf");
-    emit_array(emit);
-    emit_object(emit);
-    emit_enum(emit, field, style);
-    emit_object_end(emit);
-    emit_object(emit);
-    emit_text(emit, "type", SLICE("string"));
-    emit_text(emit, "pattern", buffer_slice(&pattern));
-    emit_object_end(emit);
-    emit_array_end(emit);
-    emit->buffer->failed |= pattern.failed;
+    json_write_key(writer, "anyOf");
+    json_write_array(writer);
+    json_write_object(writer);
+    emit_enum(writer, field, style);
+    json_write_object_end(writer);
+    json_write_object(writer);
+    json_write_text(writer, "type", SLICE("string"));
+    json_write_text(writer, "pattern", buffer_slice(&pattern));
+    json_write_object_end(writer);
+    json_write_array_end(writer);
+    writer->buffer->failed |= pattern.failed;
     buffer_deinit(&pattern);
 }
 
@@ -159,38 +162,38 @@ static bool takes_status_or_word(const struct field *field)
             field->check(SLICE("connect-failure")) && !field->check(SLICE("other")));
 }
 
-void schema_json_scalar(struct emit *emit, const struct field *field,
+void schema_json_scalar(struct json_writer *writer, const struct field *field,
                         struct json_style style)
 {
     const struct scalar_type *type = &scalar_types[field->type];
     const char *pattern = field->check == name_is_valid ? NAME : type->pattern;
 
     if (style.is_file && field->values != NULL) {
-        emit_file_choice(emit, field, style);
+        emit_file_choice(writer, field, style);
         return;
     }
     if (!style.is_file && takes_status_or_word(field)) {
-        emit_key(emit, "oneOf");
-        emit_raw(emit, SLICE("[{\"type\":\"integer\"},{\"type\":\"string\"}]"));
+        json_write_key(writer, "oneOf");
+        json_write_raw(writer, SLICE("[{\"type\":\"integer\"},{\"type\":\"string\"}]"));
         return;
     }
     if (style.is_file)
-        schema_json_type(emit, type->file_types != NULL ? type->file_types : ANY, style);
+        schema_json_type(writer, type->file_types != NULL ? type->file_types : ANY, style);
     else
-        schema_json_type(emit, type->api_type != NULL ? type->api_type : STRING, style);
+        schema_json_type(writer, type->api_type != NULL ? type->api_type : STRING, style);
     if (field->values != NULL)
-        emit_enum(emit, field, style);
+        emit_enum(writer, field, style);
     else if (pattern != NULL && (style.is_file || type->api_type == NULL))
-        emit_pattern(emit, pattern, style);
+        emit_pattern(writer, pattern, style);
 
     if (field->type == FIELD_NUMBER && !style.is_file)
-        emit_text(emit, "format", SLICE("int64"));
+        json_write_text(writer, "format", SLICE("int64"));
     if (field->type == FIELD_NUMBER && (field->min != 0 || field->max != 0))
-        emit_range(emit, field->min, field->max);
+        emit_range(writer, field->min, field->max);
     else if (field->type == FIELD_PORT)
-        emit_range(emit, 1, UINT16_MAX);
+        emit_range(writer, 1, UINT16_MAX);
     else if (field->type == FIELD_STATUS)
-        emit_range(emit, 100, 599);
+        emit_range(writer, 100, 599);
     else if (style.is_file && (field->type == FIELD_SIZE || field->type == FIELD_DURATION))
-        emit_range(emit, 0, 0); /* only zero needs no unit */
+        emit_range(writer, 0, 0); /* only zero needs no unit */
 }

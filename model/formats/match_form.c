@@ -15,15 +15,16 @@ struct slice match_form_path(struct arena *arena, struct slice path)
 {
     struct slice normal;
 
-    if (uri_path_is_plain(path) || GW_PLANTED("rule-path-as-written"))
+    if (uri_path_is_plain(path) || GW_INJECTED_BUG("rule-path-as-written"))
         return path;
-    char *out = arena_alloc(arena, URI_PATH_ROOM(path.size));
+    char *out = arena_alloc(arena, URI_PATH_CAPACITY(path.size));
     if (out == NULL)
         return (struct slice){NULL, 0};
     if (!uri_path_normalise(path, out, &normal))
         return path;
-    return GW_PLANTED("rule-path-keeps-segments") ? uri_path_normalise_escapes(path, out)
-                                                  : normal;
+    return GW_INJECTED_BUG("rule-path-keeps-segments")
+               ? uri_path_normalise_escapes(path, out)
+               : normal;
 }
 
 struct slice match_form_host(struct arena *arena, struct slice host)
@@ -34,7 +35,7 @@ struct slice match_form_host(struct arena *arena, struct slice host)
     /* Requests write an IPv6 address in brackets. */
     if (slice_find_byte(host, ':') != SIZE_MAX && host.data[0] != '[')
         host = arena_printf(arena, "[%.*s]", SLICE_ARG(host));
-    if (!uri_host_split(host, &parts) || GW_PLANTED("rule-host-as-written"))
+    if (!uri_host_split(host, &parts) || GW_INJECTED_BUG("rule-host-as-written"))
         return host;
     const struct slice normal = uri_host_normalise(parts.host, out);
     return normal.data == out ? arena_copy(arena, normal) : normal;
@@ -63,10 +64,10 @@ static void write_literal(struct buffer *out, struct regex_scanner *scanner,
     const int escape = first == '%' ? regex_token_read_escape(scanner) : -1;
 
     if (escape >= 0) {
-        buffer_printf(out, GW_PLANTED("rule-regex-lower-case") ? "%%%02x" : "%%%02X",
+        buffer_printf(out, GW_INJECTED_BUG("rule-regex-lower-case") ? "%%%02x" : "%%%02X",
                       (unsigned)escape);
     } else if (match_form_is_escaped(first)) {
-        char escapes[URI_PATH_ROOM(sizeof token->bytes)];
+        char escapes[URI_PATH_CAPACITY(sizeof token->bytes)];
         const struct slice normal =
             uri_path_normalise_escapes(slice_of(token->bytes, token->byte_count), escapes);
         buffer_printf(out, is_repeated(*scanner) ? "(?:%.*s)" : "%.*s", SLICE_ARG(normal));

@@ -56,7 +56,7 @@ PUBLIC_SCHEMA(admin_schema, struct admin_spec, "Admin", .fields = fields,
               .help = "A user of the admin API, with a role. Its name appears in the "
                       "history and in events.");
 
-const char *admin_role_word(enum admin_role role)
+const char *admin_role_name(enum admin_role role)
 {
     return roles[role];
 }

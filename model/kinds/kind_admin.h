@@ -29,7 +29,7 @@ struct admin_spec {
 extern const struct schema admin_schema;
 
 /* Returns the role's name, such as "operator". */
-const char *admin_role_word(enum admin_role role);
+const char *admin_role_name(enum admin_role role);
 bool admin_token_is_good(const struct admin_token *token, uint64_t wall_ms);
 /* Whether it has the admin role, and a certificate or a token that is valid at
  * `wall_ms`. */

@@ -57,7 +57,7 @@ static void check_tls(struct decode *decode, const void *object, const struct va
 SCHEMA(tls_schema, struct listener_tls, "tls", .fields = tls_fields, .check = check_tls);
 
 /* With the headers that the gateway adds, a header block must fit the output buffer
- * (CORE_HEAD_BYTES) and the parser's field limit (HTTP_HEADERS_MAX). */
+ * (WORKER_HEAD_BYTES) and the parser's field limit (HTTP_HEADERS_MAX). */
 #define HEAD_MAX  (112 << 10)
 #define LINES_MAX 240
 

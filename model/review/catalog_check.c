@@ -113,11 +113,11 @@ static void visit_reference(void *context, const char *path, const char *label,
     }
     if (label[0] != '\0')
         diagnostics_add(check->diagnostics, &place, "not_defined",
-                        "%s %s: %s '%.*s' not defined", object, label, kind_word(kind),
+                        "%s %s: %s '%.*s' not defined", object, label, kind_key(kind),
                         SLICE_ARG(name));
     else
         diagnostics_add(check->diagnostics, &place, "not_defined",
-                        "%s %s: %s '%.*s' not defined", object, path, kind_word(kind),
+                        "%s %s: %s '%.*s' not defined", object, path, kind_key(kind),
                         SLICE_ARG(name));
 }
 

@@ -28,7 +28,7 @@ static bool has_malformed_escape(struct slice path)
 static bool check_possible(struct review *review, const char *field, struct slice path)
 {
     const size_t query = slice_find_byte(path, '?'), fragment = slice_find_byte(path, '#');
-    char *out = arena_alloc(review->scratch, URI_PATH_ROOM(path.size));
+    char *out = arena_alloc(review->scratch, URI_PATH_CAPACITY(path.size));
     struct slice normal;
 
     if (query < fragment)

@@ -82,7 +82,7 @@ static void check_rewritten_path(struct review *review, struct slice template)
     const struct slice filled = fill_variables(review, template, SLICE("20"));
     const struct slice target = arena_printf(review->scratch, "/%.*s", SLICE_ARG(filled));
     const struct slice path = slice_sub(target, 0, slice_find_byte(target, '?'));
-    char *out = arena_alloc(review->scratch, URI_PATH_ROOM(path.size));
+    char *out = arena_alloc(review->scratch, URI_PATH_CAPACITY(path.size));
     struct slice normal;
 
     if (out != NULL && path.data != NULL &&

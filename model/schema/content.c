@@ -132,7 +132,7 @@ struct slice content_template_from_base64(struct arena *arena, struct slice text
     return decoded.data != NULL ? content_escape(arena, decoded) : decoded;
 }
 
-void content_emit_base64(struct emit *emit, struct slice template)
+void content_emit_base64(struct json_writer *writer, struct slice template)
 {
     struct buffer bytes, text;
     struct slice piece;
@@ -143,8 +143,8 @@ void content_emit_base64(struct emit *emit, struct slice template)
     while (variables_next(&template, &piece, &is_variable))
         buffer_append_slice(&bytes, piece);
     if (bytes.failed || !base64_encode(&text, buffer_slice(&bytes)))
-        emit->buffer->failed = true;
-    emit_string(emit, buffer_slice(&text));
+        writer->buffer->failed = true;
+    json_write_string(writer, buffer_slice(&text));
     buffer_deinit(&bytes);
     buffer_deinit(&text);
 }

@@ -26,7 +26,7 @@ struct slice content_to_base64(struct arena *arena, struct slice bytes);
 struct slice content_template_from_base64(struct arena *arena, struct slice text);
 
 /* Emits the bytes that a template without variables yields, as a base64 string. */
-void content_emit_base64(struct emit *emit, struct slice template);
+void content_emit_base64(struct json_writer *writer, struct slice template);
 /* The stored format that a deny list needs. `value` points to a struct blob. */
 uint64_t content_list_format(const void *value);
 

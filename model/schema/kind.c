@@ -14,7 +14,7 @@ const char *kind_name(enum kind kind)
     return kind < KIND_COUNT ? kinds[kind].name : "none";
 }
 
-const char *kind_word(enum kind kind)
+const char *kind_key(enum kind kind)
 {
     return kind < KIND_COUNT ? kinds[kind].word : "none";
 }

@@ -31,7 +31,7 @@ enum kind {
 };
 
 const char *kind_name(enum kind kind); /* "Route" */
-const char *kind_word(enum kind kind); /* "route", as in stored keys and URLs */
+const char *kind_key(enum kind kind);  /* "route", as in stored keys and URLs */
 /* Accepts the singular or the plural, in any case. Returns KIND_NONE for an unknown name.
  */
 enum kind kind_by_name(struct slice name);

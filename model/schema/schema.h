@@ -166,13 +166,13 @@ const void *schema_usual(const struct schema *schema);
 
 /* Writes the fields that are set as JSON, with units in canonical form. With
  * `effective`, it also writes defaults. Secrets are never written. */
-void schema_emit(struct emit *emit, const struct schema *schema, const void *object,
-                 bool effective);
+void schema_emit(struct json_writer *writer, const struct schema *schema,
+                 const void *object, bool effective);
 /* Writes text that is not a template, escaping a literal "${" as "$${". */
-void schema_emit_text(struct emit *emit, struct slice text);
+void schema_emit_text(struct json_writer *writer, struct slice text);
 /* One field's value, as schema_emit prints it. */
-void schema_emit_field(struct emit *emit, const struct field *field, const void *object,
-                       bool effective);
+void schema_emit_field(struct json_writer *writer, const struct field *field,
+                       const void *object, bool effective);
 /* Writes the fields that are set as msgpack. Equal objects give equal bytes. */
 void schema_pack(struct buffer *out, const struct schema *schema, const void *object);
 /* The reverse of schema_pack(). Unknown field numbers, which come from a newer version,

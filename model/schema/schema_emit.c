@@ -37,10 +37,10 @@ struct slice scalar_text(const struct field *field, const void *slot, char *out)
     return slice_from_string(out);
 }
 
-void schema_emit_text(struct emit *emit, struct slice text)
+void schema_emit_text(struct json_writer *writer, struct slice text)
 {
     if (slice_find(text, SLICE("${")) == SIZE_MAX) {
-        emit_string(emit, text);
+        json_write_string(writer, text);
         return;
     }
     struct buffer out;
@@ -51,65 +51,66 @@ void schema_emit_text(struct emit *emit, struct slice text)
         buffer_append_byte(&out, text.data[i]);
     }
     if (out.failed)
-        emit->buffer->failed = true;
-    emit_string(emit, buffer_slice(&out));
+        writer->buffer->failed = true;
+    json_write_string(writer, buffer_slice(&out));
     buffer_deinit(&out);
 }
 
-static void emit_blob(struct emit *emit, const struct field *field, const struct blob *blob)
+static void emit_blob(struct json_writer *writer, const struct field *field,
+                      const struct blob *blob)
 {
     static const char *const names[] = {
         [BLOB_NONE] = NULL,       [BLOB_FILE] = "file",          [BLOB_ENV] = "env",
         [BLOB_SEALED] = "sealed", [BLOB_NODE_FILE] = "nodeFile", [BLOB_INLINE] = "inline",
     };
-    emit_object(emit);
+    json_write_object(writer);
     if (field->has_variables && blob->form == BLOB_INLINE && !slice_is_utf8(blob->value)) {
-        emit_key(emit, "base64");
-        content_emit_base64(emit, blob->value);
+        json_write_key(writer, "base64");
+        content_emit_base64(writer, blob->value);
     } else if (blob->form != BLOB_NONE) {
-        emit_key(emit, names[blob->form]);
+        json_write_key(writer, names[blob->form]);
         if (field->type == FIELD_SECRET && blob->form == BLOB_INLINE)
-            emit_cstring(emit, "(secret)");
+            json_write_cstring(writer, "(secret)");
         else if (field->has_variables && blob->form == BLOB_INLINE)
-            emit_string(emit, blob->value);
+            json_write_string(writer, blob->value);
         else
-            schema_emit_text(emit, blob->value);
+            schema_emit_text(writer, blob->value);
     }
-    emit_object_end(emit);
+    json_write_object_end(writer);
 }
 
-static void emit_one(struct emit *emit, const struct field *field, const void *slot,
-                     bool effective)
+static void emit_one(struct json_writer *writer, const struct field *field,
+                     const void *slot, bool effective)
 {
     char text[UNIT_TEXT_SIZE];
     switch ((enum field_type)field->type) {
     case FIELD_BOOL:
-        emit_bool(emit, *(const bool *)slot);
+        json_write_bool(writer, *(const bool *)slot);
         break;
     case FIELD_NUMBER:
-        emit_i64(emit, *(const int64_t *)slot);
+        json_write_i64(writer, *(const int64_t *)slot);
         break;
     case FIELD_PORT:
-        emit_u64(emit, *(const uint16_t *)slot);
+        json_write_u64(writer, *(const uint16_t *)slot);
         break;
     case FIELD_STATUS:
         if (*(const uint16_t *)slot >= 100)
-            emit_u64(emit, *(const uint16_t *)slot);
+            json_write_u64(writer, *(const uint16_t *)slot);
         else
-            emit_string(emit, scalar_text(field, slot, text));
+            json_write_string(writer, scalar_text(field, slot, text));
         break;
     case FIELD_BLOB:
     case FIELD_SECRET:
-        emit_blob(emit, field, slot);
+        emit_blob(writer, field, slot);
         break;
     case FIELD_STRUCT:
-        schema_emit(emit, field->schema, slot, effective);
+        schema_emit(writer, field->schema, slot, effective);
         break;
     case FIELD_SECTION:
-        schema_emit(emit, field->schema, *(const void *const *)slot, effective);
+        schema_emit(writer, field->schema, *(const void *const *)slot, effective);
         break;
     case FIELD_TEMPLATE:
-        emit_string(emit, *(const struct slice *)slot);
+        json_write_string(writer, *(const struct slice *)slot);
         break;
     case FIELD_DURATION:
     case FIELD_SIZE:
@@ -117,45 +118,45 @@ static void emit_one(struct emit *emit, const struct field *field, const void *s
     case FIELD_SHARE:
     case FIELD_CIDR:
     case FIELD_CHOICE:
-        emit_string(emit, scalar_text(field, slot, text));
+        json_write_string(writer, scalar_text(field, slot, text));
         break;
     default:
-        schema_emit_text(emit, *(const struct slice *)slot);
+        schema_emit_text(writer, *(const struct slice *)slot);
         break;
     }
 }
 
-static void emit_value(struct emit *emit, const struct field *field, const void *slot,
-                       bool effective)
+static void emit_value(struct json_writer *writer, const struct field *field,
+                       const void *slot, bool effective)
 {
     const ARRAY(char) *run = slot;
     switch ((enum field_shape)field->shape) {
     case FIELD_ONE:
-        emit_one(emit, field, slot, effective);
+        emit_one(writer, field, slot, effective);
         break;
     case FIELD_LIST:
-        emit_array(emit);
+        json_write_array(writer);
         for (size_t i = 0; i < run->count; i++)
-            emit_one(emit, field, run->items + i * field->item_size, effective);
-        emit_array_end(emit);
+            emit_one(writer, field, run->items + i * field->item_size, effective);
+        json_write_array_end(writer);
         break;
     case FIELD_MAP:
-        emit_object(emit);
+        json_write_object(writer);
         for (size_t i = 0; i < run->count; i++) {
             const char *item = run->items + i * field->item_size;
-            emit_key_slice(emit, *(const struct slice *)(const void *)item);
+            json_write_key_slice(writer, *(const struct slice *)(const void *)item);
             const struct pair *pair = (const void *)item;
             if (field->takes_secrets && pair->secret != NULL) {
-                emit_blob(emit, &schema_secret_value, pair->secret);
+                emit_blob(writer, &schema_secret_value, pair->secret);
                 continue;
             }
-            emit_one(emit, field,
+            emit_one(writer, field,
                      item + (field->type == FIELD_SECRET
                                  ? offsetof(struct secret_pair, value)
                                  : offsetof(struct pair, value)),
                      effective);
         }
-        emit_object_end(emit);
+        json_write_object_end(writer);
         break;
     }
 }
@@ -168,19 +169,19 @@ static bool has_default(const struct field *field, const void *slot)
     return field->initial != NULL || field->type == FIELD_STRUCT;
 }
 
-void schema_emit_field(struct emit *emit, const struct field *field, const void *object,
-                       bool effective)
+void schema_emit_field(struct json_writer *writer, const struct field *field,
+                       const void *object, bool effective)
 {
-    emit_value(emit, field, (const char *)object + field->offset, effective);
+    emit_value(writer, field, (const char *)object + field->offset, effective);
 }
 
-static void emit_fields(struct emit *emit, const struct schema *schema, const void *object,
-                        bool effective)
+static void emit_fields(struct json_writer *writer, const struct schema *schema,
+                        const void *object, bool effective)
 {
     for (const struct field *field = schema->fields; field->name != NULL; field++) {
         const void *slot = (const char *)object + field->offset;
         if (field->type == FIELD_INLINE) {
-            emit_fields(emit, field->schema, slot, effective);
+            emit_fields(writer, field->schema, slot, effective);
             continue;
         }
         bool shown =
@@ -188,15 +189,15 @@ static void emit_fields(struct emit *emit, const struct schema *schema, const vo
             (effective && field->type != FIELD_RESERVED && has_default(field, slot));
         if (!shown)
             continue;
-        emit_key(emit, field->name);
-        emit_value(emit, field, slot, effective);
+        json_write_key(writer, field->name);
+        emit_value(writer, field, slot, effective);
     }
 }
 
-void schema_emit(struct emit *emit, const struct schema *schema, const void *object,
-                 bool effective)
+void schema_emit(struct json_writer *writer, const struct schema *schema,
+                 const void *object, bool effective)
 {
-    emit_object(emit);
-    emit_fields(emit, schema, object, effective);
-    emit_object_end(emit);
+    json_write_object(writer);
+    emit_fields(writer, schema, object, effective);
+    json_write_object_end(writer);
 }

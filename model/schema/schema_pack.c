@@ -105,7 +105,7 @@ void schema_pack(struct buffer *out, const struct schema *schema, const void *ob
 
 struct unpacker {
     struct arena *arena;
-    struct wire wire;
+    struct unpack_reader wire;
     size_t unknown;
     bool no_memory;
 };
@@ -116,7 +116,7 @@ static bool unpack_struct(struct unpacker *unpack, const struct schema *schema,
 static bool take_u64(struct unpacker *unpack, uint64_t max, uint64_t *ret_value)
 {
     uint64_t value;
-    if (!wire_read_u64(&unpack->wire, &value))
+    if (!unpack_read_u64(&unpack->wire, &value))
         return false;
     if (value > max) {
         unpack->wire.failed = true;
@@ -129,7 +129,7 @@ static bool take_u64(struct unpacker *unpack, uint64_t max, uint64_t *ret_value)
 static bool take_text(struct unpacker *unpack, struct slice *slot)
 {
     struct slice text;
-    if (!wire_read_string(&unpack->wire, &text))
+    if (!unpack_read_string(&unpack->wire, &text))
         return false;
     struct slice copy = arena_copy(unpack->arena, text);
     if (copy.data == NULL) {
@@ -147,23 +147,23 @@ static bool take_text(struct unpacker *unpack, struct slice *slot)
 static bool unpack_scalar(struct unpacker *unpack, const struct field *field, void *slot,
                           bool *ret_known)
 {
-    struct wire *wire = &unpack->wire;
+    struct unpack_reader *reader = &unpack->wire;
     uint64_t number;
     size_t count;
     struct slice text;
     switch ((enum field_type)field->type) {
     case FIELD_BOOL:
-        return wire_read_bool(wire, slot);
+        return unpack_read_bool(reader, slot);
     case FIELD_NUMBER:
-        return wire_read_i64(wire, slot);
+        return unpack_read_i64(reader, slot);
     case FIELD_DURATION:
     case FIELD_SIZE:
         return take_u64(unpack, UINT64_MAX, slot);
     case FIELD_RATE: {
         struct rate rate;
-        if (!wire_read_array(wire, &count) || count != 2 ||
-            !wire_read_u64(wire, &rate.count) || !wire_read_u64(wire, &rate.per_ms) ||
-            rate.per_ms == 0)
+        if (!unpack_read_array(reader, &count) || count != 2 ||
+            !unpack_read_u64(reader, &rate.count) ||
+            !unpack_read_u64(reader, &rate.per_ms) || rate.per_ms == 0)
             break;
         *(struct rate *)slot = rate;
         return true;
@@ -180,11 +180,11 @@ static bool unpack_scalar(struct unpacker *unpack, const struct field *field, vo
         *(uint16_t *)slot = (uint16_t)number;
         return true;
     case FIELD_CIDR:
-        if (!wire_read_string(wire, &text) || !cidr_parse(text, slot))
+        if (!unpack_read_string(reader, &text) || !cidr_parse(text, slot))
             break;
         return true;
     case FIELD_CHOICE:
-        if (!wire_read_string(wire, &text))
+        if (!unpack_read_string(reader, &text))
             return false;
         for (int i = 0; field->values[i] != NULL; i++)
             if (slice_equal(text, slice_from_string(field->values[i]))) {
@@ -196,7 +196,7 @@ static bool unpack_scalar(struct unpacker *unpack, const struct field *field, vo
     case FIELD_BLOB:
     case FIELD_SECRET: {
         struct blob *blob = slot;
-        if (!wire_read_array(wire, &count) || count != 2 ||
+        if (!unpack_read_array(reader, &count) || count != 2 ||
             !take_u64(unpack, BLOB_INLINE, &number) || !take_text(unpack, &blob->value))
             break;
         blob->form = (int)number;
@@ -205,7 +205,7 @@ static bool unpack_scalar(struct unpacker *unpack, const struct field *field, vo
     default:
         return take_text(unpack, slot);
     }
-    wire->failed = true;
+    reader->failed = true;
     return false;
 }
 
@@ -228,10 +228,10 @@ static bool unpack_one(struct unpacker *unpack, const struct field *field, void 
 }
 
 /* A secret is packed as an array, a text as a string. */
-static bool is_secret_next(struct wire wire)
+static bool is_secret_next(struct unpack_reader reader)
 {
     size_t count;
-    return wire_read_array(&wire, &count);
+    return unpack_read_array(&reader, &count);
 }
 
 static bool unpack_secret_value(struct unpacker *unpack, struct pair *pair)
@@ -250,8 +250,8 @@ static bool unpack_run(struct unpacker *unpack, const struct field *field, void 
 {
     void *items = NULL;
     size_t count, done = 0, capacity = 0;
-    if (field->shape == FIELD_LIST ? !wire_read_array(&unpack->wire, &count)
-                                   : !wire_read_map(&unpack->wire, &count))
+    if (field->shape == FIELD_LIST ? !unpack_read_array(&unpack->wire, &count)
+                                   : !unpack_read_map(&unpack->wire, &count))
         return false;
     if (count > LIST_ITEMS_MAX) {
         unpack->wire.failed = true;
@@ -292,18 +292,18 @@ static bool unpack_struct(struct unpacker *unpack, const struct schema *schema,
 {
     size_t count;
     schema_defaults(schema, object);
-    if (!wire_read_map(&unpack->wire, &count))
+    if (!unpack_read_map(&unpack->wire, &count))
         return false;
     for (size_t i = 0; i < count; i++) {
         uint64_t number;
-        if (!wire_read_u64(&unpack->wire, &number))
+        if (!unpack_read_u64(&unpack->wire, &number))
             return false;
         const struct field *field = schema->fields;
         while (field->name != NULL && field->number != number)
             field++;
         if (field->name == NULL || field->type == FIELD_RESERVED) {
             unpack->unknown++;
-            if (!wire_skip(&unpack->wire, NULL))
+            if (!unpack_skip(&unpack->wire, NULL))
                 return false;
             continue;
         }
@@ -329,7 +329,7 @@ enum result schema_unpack(struct arena *arena, const struct schema *schema,
                           struct error *err)
 {
     struct unpacker unpack = {.arena = arena};
-    wire_init(&unpack.wire, bytes);
+    unpack_reader_init(&unpack.wire, bytes);
     if (!unpack_struct(&unpack, schema, object)) {
         if (unpack.no_memory)
             return error_set(err, GW_NO_MEMORY, "unpack %s", schema->name);

@@ -18,7 +18,7 @@ struct slice schema_url_escape(struct arena *arena, struct slice target)
     /* A leading or trailing space is a mistake, so it is kept and then rejected. */
     if (target_is_valid(target) || slice_trim(target).size != target.size)
         return target;
-    char *out = arena_alloc(arena, URI_PATH_ROOM(target.size));
+    char *out = arena_alloc(arena, URI_PATH_CAPACITY(target.size));
     size_t size = 0;
 
     if (out == NULL)

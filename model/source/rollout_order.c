@@ -103,12 +103,12 @@ static void write_field(struct buffer *out, const struct resource *resource,
     const void *object = resource->spec;
     const struct field *field =
         schema_field(kind_schema(resource->kind), slice_from_string(name), &object);
-    struct emit emit;
+    struct json_writer writer;
 
     out->size = 0;
-    emit_init(&emit, out, false);
+    json_writer_init(&writer, out, false);
     if (field_is_set(object, field->number))
-        schema_emit_field(&emit, field, object, false);
+        schema_emit_field(&writer, field, object, false);
 }
 
 /* True also where the object is created or deleted. */

@@ -328,17 +328,17 @@ bool source_decode(struct source *source, struct change *change,
     return diagnostics->errors == errors;
 }
 
-void source_emit_objects(struct emit *emit, const struct source *source)
+void source_emit_objects(struct json_writer *writer, const struct source *source)
 {
-    emit_object(emit);
-    emit_key(emit, "objects");
-    emit_array(emit);
+    json_write_object(writer);
+    json_write_key(writer, "objects");
+    json_write_array(writer);
     for (size_t i = 0; i < source->object_count; i++) {
         const struct source_object *object = &source->objects[i];
         schema_empty_expand(kind_schema(object->kind), value_get(object->root, "spec"));
-        value_emit(emit, object->root);
+        value_emit(writer, object->root);
     }
-    emit_array_end(emit);
+    json_write_array_end(writer);
 }
 
 static const struct source_object *object_of(const struct source *source,

@@ -59,7 +59,7 @@ bool source_decode(struct source *source, struct change *change,
                    struct diagnostics *diagnostics);
 /* Writes the start of a body for POST /v1/apply: {"objects": [...]. The caller may add
  * members, and must close the object. */
-void source_emit_objects(struct emit *emit, const struct source *source);
+void source_emit_objects(struct json_writer *writer, const struct source *source);
 /* Adds the file, line, column and width to problems that name an item or object but have
  * no line, and sorts the problems by position. */
 void source_locate(const struct source *source, struct diagnostics *diagnostics);

@@ -8,29 +8,29 @@
 static unsigned kind_of(const struct value *value)
 {
     if (value->type == VALUE_LIST)
-        return FORM_LIST;
+        return BODY_FIELD_LIST;
     if (value->type != VALUE_SCALAR)
         return 0;
     if (!value->is_number)
-        return FORM_TEXT;
+        return BODY_FIELD_TEXT;
     return slice_equal(value->text, SLICE("true")) ||
                    slice_equal(value->text, SLICE("false"))
-               ? FORM_FLAG
-               : FORM_NUMBER;
+               ? BODY_FIELD_FLAG
+               : BODY_FIELD_NUMBER;
 }
 
 static const char *kinds_text(unsigned kinds)
 {
-    if (kinds & FORM_LIST)
+    if (kinds & BODY_FIELD_LIST)
         return "a list";
-    if (kinds & FORM_FLAG)
+    if (kinds & BODY_FIELD_FLAG)
         return "true or false";
-    return kinds & FORM_NUMBER ? "a number" : "a string";
+    return kinds & BODY_FIELD_NUMBER ? "a number" : "a string";
 }
 
-static const struct form_field *find(const struct form *form, struct slice name)
+static const struct body_field *find(const struct body_fields *form, struct slice name)
 {
-    for (size_t i = 0; i < FORM_FIELDS_MAX && form->fields[i].name != NULL; i++) {
+    for (size_t i = 0; i < BODY_FIELDS_MAX && form->fields[i].name != NULL; i++) {
         if (slice_equal(name, slice_from_string(form->fields[i].name)))
             return &form->fields[i];
     }
@@ -38,20 +38,20 @@ static const struct form_field *find(const struct form *form, struct slice name)
 }
 
 /* "kind, name, to" */
-static void name_all(const struct form *form, char *out, size_t size)
+static void name_all(const struct body_fields *form, char *out, size_t size)
 {
     size_t used = 0;
 
     out[0] = '\0';
-    for (size_t i = 0; i < FORM_FIELDS_MAX && form->fields[i].name != NULL; i++) {
+    for (size_t i = 0; i < BODY_FIELDS_MAX && form->fields[i].name != NULL; i++) {
         if (used < size)
             used += (size_t)snprintf(out + used, size - used, "%s%s", i == 0 ? "" : ", ",
                                      form->fields[i].name);
     }
 }
 
-enum result form_check(const struct form *form, const struct value *object,
-                       struct error *err)
+enum result body_fields_check(const struct body_fields *form, const struct value *object,
+                              struct error *err)
 {
     char names[160];
 
@@ -60,7 +60,7 @@ enum result form_check(const struct form *form, const struct value *object,
         return error_set(err, form->refusal,
                          "the body must be an object with these fields: %s", names);
     for (const struct value *v = object->first; v != NULL; v = v->next) {
-        const struct form_field *field = find(form, v->key);
+        const struct body_field *field = find(form, v->key);
         if (field == NULL)
             return error_set(err, form->refusal,
                              "unknown field '%.*s' in the body; expected one of: %s",
@@ -73,8 +73,8 @@ enum result form_check(const struct form *form, const struct value *object,
     return GW_OK;
 }
 
-struct value *form_read(const struct form *form, struct arena *arena, struct slice text,
-                        struct error *err)
+struct value *body_fields_read(const struct body_fields *form, struct arena *arena,
+                               struct slice text, struct error *err)
 {
     struct value *object;
 
@@ -85,5 +85,5 @@ struct value *form_read(const struct form *form, struct arena *arena, struct sli
         return object;
     }
     object = json_read(arena, text, err);
-    return object != NULL && form_check(form, object, err) == GW_OK ? object : NULL;
+    return object != NULL && body_fields_check(form, object, err) == GW_OK ? object : NULL;
 }

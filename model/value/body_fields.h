@@ -8,36 +8,37 @@
 
 #include "model/value/value.h"
 
-#define FORM_FIELDS_MAX 10
+#define BODY_FIELDS_MAX 10
 
-enum form_kind {
-    FORM_TEXT = 1,
-    FORM_NUMBER = 2, /* with FORM_TEXT, also "3", as numbers appear in responses */
-    FORM_FLAG = 4,   /* true or false */
-    FORM_LIST = 8,
+enum body_field_kind {
+    BODY_FIELD_TEXT = 1,
+    BODY_FIELD_NUMBER =
+        2, /* with BODY_FIELD_TEXT, also "3", as numbers appear in responses */
+    BODY_FIELD_FLAG = 4, /* true or false */
+    BODY_FIELD_LIST = 8,
 };
 
-struct form_field {
+struct body_field {
     const char *name;
-    unsigned kinds; /* enum form_kind, or-ed */
+    unsigned kinds; /* enum body_field_kind, or-ed */
     /* The rest describes the field in /openapi.json. The handler enforces it. */
     const char *help;
     bool is_required;
-    const char *values;      /* the allowed values, separated by spaces; NULL: any */
-    const struct form *item; /* of a list's elements */
+    const char *values;             /* the allowed values, separated by spaces; NULL: any */
+    const struct body_fields *item; /* of a list's elements */
 };
 
-struct form {
-    struct form_field fields[FORM_FIELDS_MAX];
+struct body_fields {
+    struct body_field fields[BODY_FIELDS_MAX];
     enum result refusal; /* returned for valid JSON that does not fit the form */
     bool may_be_missing; /* an empty body is read as {} */
 };
 
 /* Checks one object; err names the field. */
-enum result form_check(const struct form *form, const struct value *object,
-                       struct error *err);
+enum result body_fields_check(const struct body_fields *form, const struct value *object,
+                              struct error *err);
 /* Reads the text as JSON and checks it; NULL on error, else always a map. */
-struct value *form_read(const struct form *form, struct arena *arena, struct slice text,
-                        struct error *err);
+struct value *body_fields_read(const struct body_fields *form, struct arena *arena,
+                               struct slice text, struct error *err);
 
 #endif

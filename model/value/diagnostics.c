@@ -184,10 +184,10 @@ void diagnostics_print(const struct diagnostics *diagnostics, struct buffer *out
         buffer_printf(out, "and %zu more warnings\n", diagnostics->warnings - warnings);
 }
 
-void diagnostics_emit(const struct diagnostics *diagnostics, struct emit *emit,
+void diagnostics_emit(const struct diagnostics *diagnostics, struct json_writer *writer,
                       bool warnings)
 {
-    emit_array(emit);
+    json_write_array(writer);
     for (size_t i = 0; i < diagnostics->count; i++) {
         const struct problem *problem = &diagnostics->items[i];
         if (problem->is_warning != warnings)
@@ -198,29 +198,29 @@ void diagnostics_emit(const struct diagnostics *diagnostics, struct emit *emit,
                      slice_is_empty(problem->path) ? "" : ".", SLICE_ARG(problem->path));
         else
             snprintf(path, sizeof path, "%.*s", SLICE_ARG(problem->path));
-        emit_object(emit);
-        emit_key(emit, "file");
+        json_write_object(writer);
+        json_write_key(writer, "file");
         if (slice_is_empty(problem->file))
-            emit_null(emit);
+            json_write_null(writer);
         else
-            emit_string(emit, problem->file);
-        emit_key(emit, "line");
-        emit_u64(emit, problem->line);
-        emit_key(emit, "column");
-        emit_u64(emit, problem->column);
-        emit_key(emit, "object");
-        emit_string(emit, problem->object);
-        emit_key(emit, "path");
-        emit_cstring(emit, path);
-        emit_key(emit, "code");
-        emit_string(emit, problem->code);
-        emit_key(emit, "message");
-        emit_string(emit, problem->message);
-        emit_key(emit, "hint");
-        emit_string(emit, problem->hint);
-        emit_object_end(emit);
+            json_write_string(writer, problem->file);
+        json_write_key(writer, "line");
+        json_write_u64(writer, problem->line);
+        json_write_key(writer, "column");
+        json_write_u64(writer, problem->column);
+        json_write_key(writer, "object");
+        json_write_string(writer, problem->object);
+        json_write_key(writer, "path");
+        json_write_cstring(writer, path);
+        json_write_key(writer, "code");
+        json_write_string(writer, problem->code);
+        json_write_key(writer, "message");
+        json_write_string(writer, problem->message);
+        json_write_key(writer, "hint");
+        json_write_string(writer, problem->hint);
+        json_write_object_end(writer);
     }
-    emit_array_end(emit);
+    json_write_array_end(writer);
 }
 
 void diagnostics_read(struct diagnostics *diagnostics, const struct value *list,

@@ -65,7 +65,7 @@ void diagnostics_print(const struct diagnostics *diagnostics, struct buffer *out
 /* Writes the `errors` array of a problem document, or the `warnings` array of a
  * response. A path starts with "objects[3]." if the object's index in the change is
  * known. */
-void diagnostics_emit(const struct diagnostics *diagnostics, struct emit *emit,
+void diagnostics_emit(const struct diagnostics *diagnostics, struct json_writer *writer,
                       bool warnings);
 /* Adds the problems that diagnostics_emit() wrote. */
 void diagnostics_read(struct diagnostics *diagnostics, const struct value *list,

@@ -11,34 +11,34 @@ unsigned problem_write(struct buffer *out, const struct error *err,
 {
     enum result code = err->code == GW_OK ? GW_FAILED : err->code;
     unsigned status = (unsigned)result_http_status(code);
-    struct emit emit;
+    struct json_writer writer;
     char title[64];
 
     /* Capitalizes the title: "Not found". */
     snprintf(title, sizeof title, "%s", result_text(code));
     if (title[0] >= 'a' && title[0] <= 'z')
         title[0] = (char)(title[0] - 'a' + 'A');
-    emit_init(&emit, out, false);
-    emit_object(&emit);
-    problem_head_emit(&emit, slice_from_string(title), status, code,
+    json_writer_init(&writer, out, false);
+    json_write_object(&writer);
+    problem_head_emit(&writer, slice_from_string(title), status, code,
                       err->text[0] != '\0' ? err->text : result_text(code));
-    emit_key(&emit, "errors");
+    json_write_key(&writer, "errors");
     if (extra != NULL && extra->diagnostics != NULL) {
-        diagnostics_emit(extra->diagnostics, &emit, false);
+        diagnostics_emit(extra->diagnostics, &writer, false);
     } else {
-        emit_array(&emit);
-        emit_array_end(&emit);
+        json_write_array(&writer);
+        json_write_array_end(&writer);
     }
-    emit_key(&emit, "revision");
+    json_write_key(&writer, "revision");
     if (extra != NULL && extra->revision != 0)
-        emit_u64_string(&emit, extra->revision);
+        json_write_u64_string(&writer, extra->revision);
     else
-        emit_null(&emit);
-    emit_key(&emit, "changed");
-    emit_array(&emit);
+        json_write_null(&writer);
+    json_write_key(&writer, "changed");
+    json_write_array(&writer);
     for (size_t i = 0; extra != NULL && i < extra->changed_count; i++)
-        emit_string(&emit, extra->changed[i]);
-    emit_array_end(&emit);
-    emit_object_end(&emit);
+        json_write_string(&writer, extra->changed[i]);
+    json_write_array_end(&writer);
+    json_write_object_end(&writer);
     return status;
 }

@@ -133,31 +133,31 @@ static bool is_json_plain(const struct value *value)
     return slice_parse_u64(text, &number);
 }
 
-void value_emit(struct emit *emit, const struct value *value)
+void value_emit(struct json_writer *writer, const struct value *value)
 {
     switch (value->type) {
     case VALUE_NULL:
-        emit_null(emit);
+        json_write_null(writer);
         break;
     case VALUE_SCALAR:
         if (is_json_plain(value))
-            emit_raw(emit, value->text);
+            json_write_raw(writer, value->text);
         else
-            emit_string(emit, value->text);
+            json_write_string(writer, value->text);
         break;
     case VALUE_LIST:
-        emit_array(emit);
+        json_write_array(writer);
         for (const struct value *v = value->first; v != NULL; v = v->next)
-            value_emit(emit, v);
-        emit_array_end(emit);
+            value_emit(writer, v);
+        json_write_array_end(writer);
         break;
     case VALUE_MAP:
-        emit_object(emit);
+        json_write_object(writer);
         for (const struct value *v = value->first; v != NULL; v = v->next) {
-            emit_key_slice(emit, v->key);
-            value_emit(emit, v);
+            json_write_key_slice(writer, v->key);
+            value_emit(writer, v);
         }
-        emit_object_end(emit);
+        json_write_object_end(writer);
         break;
     }
 }

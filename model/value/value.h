@@ -51,7 +51,7 @@ struct slice value_text(const struct value *map, const char *key);
  * last node reached. */
 const struct value *value_at(const struct value *root, struct slice path);
 /* Writes the tree as JSON. Scalars become strings, except unquoted numbers and booleans. */
-void value_emit(struct emit *emit, const struct value *value);
+void value_emit(struct json_writer *writer, const struct value *value);
 /* Returns `target` with the merge patch `patch` applied (RFC 7396), allocated in
  * `arena`. Neither input is modified. Returns NULL if out of memory. */
 struct value *value_merge(struct arena *arena, const struct value *target,

@@ -8,17 +8,17 @@
 
 #include <stdio.h>
 
-void answer_init(struct answer *answer)
+void admin_reply_init(struct admin_reply *response)
 {
-    memset(answer, 0, sizeof *answer);
-    buffer_init(&answer->body, ANSWER_MAX);
-    arena_init(&answer->arena, 0, 0);
+    memset(response, 0, sizeof *response);
+    buffer_init(&response->body, ADMIN_REPLY_MAX);
+    arena_init(&response->arena, 0, 0);
 }
 
-void answer_free(struct answer *answer)
+void admin_reply_free(struct admin_reply *response)
 {
-    buffer_deinit(&answer->body);
-    arena_deinit(&answer->arena);
+    buffer_deinit(&response->body);
+    arena_deinit(&response->arena);
 }
 
 static void copy_header(const struct http_message *head, const char *name, char *out,
@@ -31,33 +31,34 @@ static void copy_header(const struct http_message *head, const char *name, char 
         snprintf(out, size, "%.*s", SLICE_ARG(header->value));
 }
 
-static void copy_head(struct answer *answer, const struct http_message *head)
+static void copy_head(struct admin_reply *response, const struct http_message *head)
 {
-    answer->status = (int)head->status;
-    copy_header(head, "gw-reason", answer->reason, sizeof answer->reason);
-    copy_header(head, "x-request-id", answer->request_id, sizeof answer->request_id);
-    copy_header(head, "etag", answer->etag, sizeof answer->etag);
-    copy_header(head, "gw-revision", answer->revision, sizeof answer->revision);
-    copy_header(head, "gw-lag", answer->lag, sizeof answer->lag);
-    copy_header(head, "gw-quarantined", answer->quarantined, sizeof answer->quarantined);
-    copy_header(head, "gw-laggards", answer->laggards, sizeof answer->laggards);
+    response->status = (int)head->status;
+    copy_header(head, "gw-reason", response->reason, sizeof response->reason);
+    copy_header(head, "x-request-id", response->request_id, sizeof response->request_id);
+    copy_header(head, "etag", response->etag, sizeof response->etag);
+    copy_header(head, "gw-revision", response->revision, sizeof response->revision);
+    copy_header(head, "gw-lag", response->lag, sizeof response->lag);
+    copy_header(head, "gw-quarantined", response->quarantined,
+                sizeof response->quarantined);
+    copy_header(head, "gw-laggards", response->laggards, sizeof response->laggards);
 }
 
 /* Passes the body so far to the body_taker. Returns false if the taker rejects it. */
-static bool deliver(struct answer *answer, struct buffer *body, struct error *err)
+static bool deliver(struct admin_reply *response, struct buffer *body, struct error *err)
 {
     if (body->size == 0)
         return true;
-    answer->is_refused =
-        !answer->taker->take(answer->taker->owner, buffer_slice(body), err);
+    response->is_refused =
+        !response->taker->take(response->taker->owner, buffer_slice(body), err);
     buffer_reset(body);
-    return !answer->is_refused;
+    return !response->is_refused;
 }
 
-/* `idle_ms` is as in struct call. */
+/* `idle_ms` is as in struct admin_request. */
 static enum result exchange(struct blocking *connection, const struct http_request *request,
-                            const struct call_deadlines *by, uint64_t idle_ms,
-                            struct answer *answer, struct error *err)
+                            const struct admin_request_deadlines *by, uint64_t idle_ms,
+                            struct admin_reply *answer, struct error *err)
 {
     uint64_t deadline_ms = by->begun_ms;
     enum result result = GW_AGAIN;
@@ -89,24 +90,26 @@ static enum result exchange(struct blocking *connection, const struct http_reque
     return result;
 }
 
-enum result answer_request_head(struct answer *answer, struct blocking *connection,
-                                const struct http_request *request, uint64_t deadline_ms,
-                                struct error *err)
+enum result admin_reply_request_head(struct admin_reply *response,
+                                     struct blocking *connection,
+                                     const struct http_request *request,
+                                     uint64_t deadline_ms, struct error *err)
 {
-    const struct call_deadlines by = {deadline_ms, deadline_ms, deadline_ms};
+    const struct admin_request_deadlines by = {deadline_ms, deadline_ms, deadline_ms};
 
-    return exchange(connection, request, &by, 0, answer, err);
+    return exchange(connection, request, &by, 0, response, err);
 }
 
-static enum result send_call(struct blocking *connection, const struct call *call,
-                             const char *request_id, const struct call_deadlines *by,
-                             struct answer *answer, struct error *err)
+static enum result send_call(struct blocking *connection, const struct admin_request *call,
+                             const char *request_id,
+                             const struct admin_request_deadlines *by,
+                             struct admin_reply *response, struct error *err)
 {
     struct http_request request = {.method = slice_from_string(call->method),
                                    .host = SLICE("gwd"),
                                    .path = call->target,
                                    .read_body = HTTP_READ_ANY_BODY,
-                                   .body_max_bytes = ANSWER_MAX};
+                                   .body_max_bytes = ADMIN_REPLY_MAX};
     struct buffer headers;
 
     buffer_init(&headers, 0);
@@ -128,15 +131,16 @@ static enum result send_call(struct blocking *connection, const struct call *cal
     request.headers = buffer_slice(&headers);
     const enum result result =
         headers.failed ? error_set(err, GW_NO_MEMORY, "out of memory")
-                       : exchange(connection, &request, by, call->idle_ms, answer, err);
+                       : exchange(connection, &request, by, call->idle_ms, response, err);
     buffer_wipe(&headers);
     return result;
 }
 
-enum result call_run(const struct call *call, struct slice endpoint,
-                     struct tls_context *tls, const char *request_id,
-                     const struct call_deadlines *by, struct answer *answer,
-                     bool *ret_was_sent, struct error *err)
+enum result admin_request_run(const struct admin_request *request, struct slice endpoint,
+                              struct tls_context *tls, const char *request_id,
+                              const struct admin_request_deadlines *by,
+                              struct admin_reply *response, bool *ret_was_sent,
+                              struct error *err)
 {
     bool is_tls = slice_starts_with(endpoint, SLICE("https://"));
     struct slice target = is_tls ? slice_from(endpoint, 8) : endpoint;
@@ -156,7 +160,8 @@ enum result call_run(const struct call *call, struct slice endpoint,
         return err->code;
     }
     *ret_was_sent = true;
-    const enum result result = send_call(connection, call, request_id, by, answer, err);
+    const enum result result =
+        send_call(connection, request, request_id, by, response, err);
     blocking_close(connection);
     return result;
 }

@@ -10,7 +10,7 @@
 
 struct value;
 
-#define ANSWER_MAX (256u << 20)
+#define ADMIN_REPLY_MAX (256u << 20)
 
 /* Streams the body of a 200 response instead of buffering it. */
 struct body_taker {
@@ -19,7 +19,7 @@ struct body_taker {
     void *owner;
 };
 
-struct answer {
+struct admin_reply {
     int status;
     const struct body_taker *taker; /* borrowed; NULL: none */
     bool is_refused;                /* by the taker */
@@ -33,7 +33,7 @@ struct answer {
     struct value *root; /* the parsed body; NULL if it is not JSON */
 };
 
-struct call {
+struct admin_request {
     const char *method;
     struct slice target;
     struct slice body; /* JSON */
@@ -48,26 +48,29 @@ struct call {
 };
 
 /* Deadlines on time_monotonic_ms(), in non-decreasing order. */
-struct call_deadlines {
+struct admin_request_deadlines {
     uint64_t connected_ms; /* including the handshake */
     uint64_t begun_ms;     /* the response head has arrived */
     uint64_t whole_ms;
 };
 
-/* Call it before each call_run(). */
-void answer_init(struct answer *answer);
-void answer_free(struct answer *answer);
+/* Call it before each admin_request_run(). */
+void admin_reply_init(struct admin_reply *response);
+void admin_reply_free(struct admin_reply *response);
 /* Sends any request on an open connection and reads the response's status and headers. */
-enum result answer_request_head(struct answer *answer, struct blocking *connection,
-                                const struct http_request *request, uint64_t deadline_ms,
-                                struct error *err);
+enum result admin_reply_request_head(struct admin_reply *response,
+                                     struct blocking *connection,
+                                     const struct http_request *request,
+                                     uint64_t deadline_ms, struct error *err);
 
-/* Fills `answer`, except for `root`. `tls` may be NULL for a UNIX socket, and `request_id`
- * may be NULL. If *ret_was_sent is true, the request may have taken effect, whatever the
- * result. Otherwise the error is GW_UNREACHABLE, GW_UNAUTHORISED or GW_FORBIDDEN. */
-enum result call_run(const struct call *call, struct slice endpoint,
-                     struct tls_context *tls, const char *request_id,
-                     const struct call_deadlines *by, struct answer *answer,
-                     bool *ret_was_sent, struct error *err);
+/* Fills `response`, except for `root`. `tls` may be NULL for a UNIX socket, and
+ * `request_id` may be NULL. If *ret_was_sent is true, the request may have taken effect,
+ * whatever the result. Otherwise the error is GW_UNREACHABLE, GW_UNAUTHORISED or
+ * GW_FORBIDDEN. */
+enum result admin_request_run(const struct admin_request *request, struct slice endpoint,
+                              struct tls_context *tls, const char *request_id,
+                              const struct admin_request_deadlines *by,
+                              struct admin_reply *response, bool *ret_was_sent,
+                              struct error *err);
 
 #endif

@@ -278,8 +278,7 @@ static void end_exchange(struct http_transfer *transfer, const struct error *fai
         stream_close(transfer->stream, NULL);
         transfer->stream = NULL;
         result = begin_exchange(transfer, false, &err);
-    } else if (failure == NULL &&
-               http_redirect_is_asked(&transfer->exchange.response.head)) {
+    } else if (failure == NULL && http_is_redirect(&transfer->exchange.response.head)) {
         result = follow_redirect(transfer, &err);
     } else {
         finish(transfer, failure);

@@ -4,7 +4,7 @@
 
 enum scope { SCOPE_ROUTED, SCOPE_LOOPBACK, SCOPE_LINK_LOCAL };
 
-bool http_redirect_is_asked(const struct http_message *response)
+bool http_is_redirect(const struct http_message *response)
 {
     const unsigned status = response->status;
 

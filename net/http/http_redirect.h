@@ -9,7 +9,7 @@
 #define HTTP_REDIRECTS_MAX 10u
 
 /* 301, 302, 303, 307 or 308, with a Location. */
-bool http_redirect_is_asked(const struct http_message *response);
+bool http_is_redirect(const struct http_message *response);
 /* Appends the redirect's absolute URL to `text` and parses it into *ret_url. `count` is the
  * number of redirects already followed. Fails with the reason if it must not be followed.
  */

@@ -1,16 +1,16 @@
 /* The control plane's HTTP/1.1 server, on net/stream/stream.h and the strict parser in
  * http/.
  *
- * A connection reads each request into its own struct call and queues these in order. A
- * response is sent immediately if its request is first in the queue, and is buffered
- * otherwise. Handlers may therefore respond at any time and in any order, even to a
- * pipelining client.
+ * A connection reads each request into its own struct http_server_call and queues these in
+ * order. A response is sent immediately if its request is first in the queue, and is
+ * buffered otherwise. Handlers may therefore respond at any time and in any order, even to
+ * a pipelining client.
  *
  * Everything that a client can grow has a limit: heads, bodies, queued requests, unsent
  * output, connections and time. Bodies are buffered whole, so the server is not suited to
  * large uploads.
  *
- * A struct call lives until its response ends. If the connection closes first,
+ * A struct http_server_call lives until its response ends. If the connection closes first,
  * call->connection is NULL and the response is discarded. */
 #include "net/http/http_server_internal.h"
 
@@ -27,9 +27,9 @@
 /* The limit for complete responses, whose size the server chooses. */
 #define STREAM_WRITE_LIMIT (256u * 1024 * 1024)
 
-struct call *call_of(struct http_call *public)
+struct http_server_call *call_of(struct http_server_request *public)
 {
-    return container_of(public, struct call, public);
+    return container_of(public, struct http_server_call, public);
 }
 
 /* --- closing requests, connections and the server --- */
@@ -66,7 +66,7 @@ static void handles_may_end(struct http_server *server)
     }
 }
 
-void call_free(struct call *call)
+void call_free(struct http_server_call *call)
 {
     struct http_server *server = call->public.server;
 
@@ -116,12 +116,12 @@ void connection_close(struct connection *connection, bool gently)
     list_init(&gone);
     list_move_all(&gone, &connection->calls);
     list_each (&gone, each) {
-        struct call *call = container_of(each, struct call, link);
+        struct http_server_call *call = container_of(each, struct http_server_call, link);
         call->connection = NULL;
         call->public.is_gone = true;
     }
     while ((link = list_take_first(&gone)) != NULL) {
-        struct call *call = container_of(link, struct call, link);
+        struct http_server_call *call = container_of(link, struct http_server_call, link);
         if (call->ended)
             call_free(call);
         else if (call->public.on_gone != NULL)
@@ -232,7 +232,7 @@ static void on_end(struct stream *stream, void *owner)
     /* After a half-close, a client of an event stream counts as disconnected. Any other
      * client may still want its response. */
     list_each (&connection->calls, link) {
-        struct call *call = container_of(link, struct call, link);
+        struct http_server_call *call = container_of(link, struct http_server_call, link);
         if (call->begun && !call->ended) {
             connection_close(connection, false);
             return;
@@ -259,7 +259,8 @@ static void on_drain(struct stream *stream, void *owner)
     (void)stream;
 
     if (!list_is_empty(&connection->calls)) {
-        struct call *call = container_of(connection->calls.next, struct call, link);
+        struct http_server_call *call =
+            container_of(connection->calls.next, struct http_server_call, link);
         if (call->begun && !call->ended && call->public.on_drain != NULL)
             call->public.on_drain(&call->public);
     }

@@ -19,7 +19,7 @@ struct http_field {
 /* A request, valid until its response is complete (http_server_reply or
  * http_server_reply_end). The handler must respond even if the client has disconnected; the
  * response is then discarded. */
-struct http_call {
+struct http_server_request {
     struct http_server *server;
     struct slice method; /* "GET" */
     struct slice target; /* as sent: "/v1/a?b=c" */
@@ -36,12 +36,12 @@ struct http_call {
     bool is_gone;  /* the client has disconnected */
     void *context; /* for the handler's use */
     /* Set by the handler. Runs once if the client disconnects before the response ends. */
-    void (*on_gone)(struct http_call *call);
+    void (*on_gone)(struct http_server_request *request);
     /* Set by the handler. Runs when the queue of a streamed response has drained. */
-    void (*on_drain)(struct http_call *call);
+    void (*on_drain)(struct http_server_request *request);
 };
 
-typedef void (*http_handler_fn)(struct http_call *call, void *owner);
+typedef void (*http_handler_fn)(struct http_server_request *request, void *owner);
 typedef void (*http_server_close_cb)(void *owner);
 
 struct http_server_config {
@@ -51,7 +51,7 @@ struct http_server_config {
     /* Optional. Called after the head of a request whose body may exceed `body_limit`, and
      * returns the limit for that request. This keeps unauthenticated clients from filling
      * the memory. */
-    size_t (*body_limit_of)(const struct http_call *call, void *owner);
+    size_t (*body_limit_of)(const struct http_server_request *request, void *owner);
     size_t head_limit;          /* 0: 32 KiB; above: 431 */
     unsigned connection_limit;  /* 0: 256; above: closed at once, counted */
     unsigned pipeline_limit;    /* 0: 16 requests waiting on one connection */
@@ -92,31 +92,33 @@ const struct http_server_counts *http_server_counts(const struct http_server *se
 
 /* A header field of the request by name (any case), or the empty slice with
  * data NULL. */
-struct slice http_call_field(const struct http_call *call, struct slice name);
+struct slice http_server_request_field(const struct http_server_request *request,
+                                       struct slice name);
 /* Appends the subject of the client certificate. Returns false if there is none. */
-bool http_call_subject(const struct http_call *call, struct buffer *out);
+bool http_server_request_subject(const struct http_server_request *request,
+                                 struct buffer *out);
 /* The value of `name` in the query, percent-decoded into `out` (a string);
  * false when it is not there, is malformed or does not fit. `?dryRun` alone gives "". */
-bool http_call_query(const struct http_call *call, struct slice name, char *out,
-                     size_t size);
+bool http_server_request_query(const struct http_server_request *request, struct slice name,
+                               char *out, size_t size);
 /* Percent-decodes; false when malformed, NUL inside or too long for `out`. */
-bool http_call_decode(struct slice text, char *out, size_t size);
+bool http_server_request_decode(struct slice text, char *out, size_t size);
 
 /* Sends a complete response; the server adds Content-Length, Date and Connection. All
- * arguments are copied. `call` is invalid afterwards. */
-void http_server_reply(struct http_call *call, unsigned status,
+ * arguments are copied. `request` is invalid afterwards. */
+void http_server_reply(struct http_server_request *request, unsigned status,
                        const struct http_field *fields, size_t field_count,
                        struct slice body);
 /* Responds with a problem document (application/problem+json) for the error. */
-void http_server_reply_error(struct http_call *call, const struct error *err);
+void http_server_reply_error(struct http_server_request *request, const struct error *err);
 /* Starts a streamed response (server-sent events, long lists), chunked for HTTP/1.1. */
-void http_server_reply_begin(struct http_call *call, unsigned status,
+void http_server_reply_begin(struct http_server_request *request, unsigned status,
                              const struct http_field *fields, size_t field_count);
 /* GW_LIMIT: the client reads too slowly, and nothing was queued. GW_CLOSED: it has
  * disconnected. */
-enum result http_server_reply_write(struct http_call *call, struct slice data);
+enum result http_server_reply_write(struct http_server_request *request, struct slice data);
 /* The number of response bytes queued for the client. */
-size_t http_server_reply_queued(struct http_call *call);
-void http_server_reply_end(struct http_call *call);
+size_t http_server_reply_queued(struct http_server_request *request);
+void http_server_reply_end(struct http_server_request *request);
 
 #endif

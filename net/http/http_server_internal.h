@@ -48,7 +48,7 @@ struct connection {
     struct h1_parse parse;
     struct http_message message;
     struct http_header headers[H1_HEADERS_DEFAULT];
-    struct call *reading; /* owned; its head is read, its body is not */
+    struct http_server_call *reading; /* owned; its head is read, its body is not */
     struct chunked chunked;
     uint64_t body_left;
     bool body_chunked;
@@ -60,8 +60,8 @@ struct connection {
     bool paused;
 };
 
-struct call {
-    struct http_call public;
+struct http_server_call {
+    struct http_server_request public;
     struct list_link link;
     struct connection *connection; /* NULL: closed */
     struct identity identity;
@@ -76,8 +76,8 @@ struct call {
     struct http_field fields[];
 };
 
-struct call *call_of(struct http_call *public);
-void call_free(struct call *call);
+struct http_server_call *call_of(struct http_server_request *public);
+void call_free(struct http_server_call *call);
 
 /* With `gently`, closes after the queued output is sent. Otherwise cuts the response
  * off. */
@@ -93,9 +93,9 @@ void connection_refuse(struct connection *connection, unsigned status, const cha
 
 /* Sends the responses that are ready, in order. */
 void connection_send_responses(struct connection *connection);
-bool call_has_body(const struct call *call, unsigned status);
-void call_write_head(struct call *call, unsigned status, const struct http_field *fields,
-                     size_t field_count, size_t size);
+bool call_has_body(const struct http_server_call *call, unsigned status);
+void call_write_head(struct http_server_call *call, unsigned status,
+                     const struct http_field *fields, size_t field_count, size_t size);
 void http_write_problem(struct buffer *out, unsigned status, enum result code,
                         const char *detail);
 

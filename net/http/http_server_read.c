@@ -5,10 +5,10 @@
 #include <stdlib.h>
 
 /* A queue entry without a request, for a response from the server itself. */
-static struct call *call_new(struct connection *connection, size_t field_count,
-                             size_t extra)
+static struct http_server_call *call_new(struct connection *connection, size_t field_count,
+                                         size_t extra)
 {
-    struct call *call =
+    struct http_server_call *call =
         calloc(1, sizeof *call + field_count * sizeof(struct http_field) + extra);
     if (call == NULL)
         return NULL;
@@ -24,7 +24,7 @@ static struct call *call_new(struct connection *connection, size_t field_count,
 }
 
 /* Appends to the response queue. */
-static void line_up(struct call *call)
+static void line_up(struct http_server_call *call)
 {
     list_append(&call->connection->calls, &call->link);
     call->connection->call_count++;
@@ -45,7 +45,7 @@ void connection_refuse(struct connection *connection, unsigned status, const cha
         connection->reading = NULL;
     }
     buffer_reset(&connection->input);
-    struct call *call = call_new(connection, 0, 0);
+    struct http_server_call *call = call_new(connection, 0, 0);
     if (call == NULL)
         return;
     call->public.is_head = was_head;
@@ -80,7 +80,7 @@ static void begin_call(struct connection *connection)
     struct slice from = slice_of(connection->input.data, message->head_size);
     size_t count = message->header_count;
 
-    struct call *call = call_new(connection, count, message->head_size);
+    struct http_server_call *call = call_new(connection, count, message->head_size);
     if (call == NULL) {
         connection_refuse(connection, 503, "out of memory");
         return;
@@ -128,7 +128,7 @@ static void begin_call(struct connection *connection)
 /* Consumes the available body bytes. Returns true once the body is complete. */
 static bool read_body(struct connection *connection)
 {
-    struct call *call = connection->reading;
+    struct http_server_call *call = connection->reading;
 
     if (!connection->body_chunked) {
         struct slice part =
@@ -209,7 +209,7 @@ static bool read_head(struct connection *connection)
 
 static void dispatch(struct connection *connection)
 {
-    struct call *call = connection->reading;
+    struct http_server_call *call = connection->reading;
     struct http_server *server = connection->server;
 
     connection->reading = NULL;

@@ -1,24 +1,27 @@
 /* Accessors for a request's header fields and query. */
 #include "net/http/http_server_internal.h"
 
-struct slice http_call_field(const struct http_call *call, struct slice name)
+struct slice http_server_request_field(const struct http_server_request *request,
+                                       struct slice name)
 {
-    for (size_t i = 0; i < call->field_count; i++) {
-        if (slice_equal_nocase(call->fields[i].name, name))
-            return call->fields[i].value;
+    for (size_t i = 0; i < request->field_count; i++) {
+        if (slice_equal_nocase(request->fields[i].name, name))
+            return request->fields[i].value;
     }
     return (struct slice){0};
 }
 
-bool http_call_subject(const struct http_call *call, struct buffer *out)
+bool http_server_request_subject(const struct http_server_request *request,
+                                 struct buffer *out)
 {
-    const struct call *whole = (const struct call *)call; /* its first member */
+    const struct http_server_call *whole =
+        (const struct http_server_call *)request; /* its first member */
     const struct connection *connection = whole->connection;
 
     return connection != NULL && stream_subject(connection->stream, out);
 }
 
-bool http_call_decode(struct slice text, char *out, size_t size)
+bool http_server_request_decode(struct slice text, char *out, size_t size)
 {
     size_t made = 0;
 
@@ -41,10 +44,10 @@ bool http_call_decode(struct slice text, char *out, size_t size)
     return true;
 }
 
-bool http_call_query(const struct http_call *call, struct slice name, char *out,
-                     size_t size)
+bool http_server_request_query(const struct http_server_request *request, struct slice name,
+                               char *out, size_t size)
 {
-    struct slice rest = call->query;
+    struct slice rest = request->query;
     struct slice part;
 
     while (slice_next(&rest, '&', &part)) {
@@ -53,7 +56,7 @@ bool http_call_query(const struct http_call *call, struct slice name, char *out,
         struct slice value =
             equals == SIZE_MAX ? (struct slice){0} : slice_from(part, equals + 1);
         if (slice_equal(key, name))
-            return http_call_decode(value, out, size);
+            return http_server_request_decode(value, out, size);
     }
     return false;
 }

@@ -7,14 +7,14 @@
 
 #include <stdlib.h>
 
-bool call_has_body(const struct call *call, unsigned status)
+bool call_has_body(const struct http_server_call *call, unsigned status)
 {
     return !call->public.is_head && status >= 200 && status != 204 && status != 304;
 }
 
 /* Appends the response head. `size` is SIZE_MAX if unknown. */
-void call_write_head(struct call *call, unsigned status, const struct http_field *fields,
-                     size_t field_count, size_t size)
+void call_write_head(struct http_server_call *call, unsigned status,
+                     const struct http_field *fields, size_t field_count, size_t size)
 {
     struct http_server *server = call->public.server;
     struct h1_write out;
@@ -70,7 +70,8 @@ void call_write_head(struct call *call, unsigned status, const struct http_field
 void connection_send_responses(struct connection *connection)
 {
     while (connection->stream != NULL && !list_is_empty(&connection->calls)) {
-        struct call *call = container_of(connection->calls.next, struct call, link);
+        struct http_server_call *call =
+            container_of(connection->calls.next, struct http_server_call, link);
         /* The analyser does not see that freed calls have left the list. */
         /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc) */
         if (call->response.failed) {
@@ -116,11 +117,11 @@ static void go_on(struct connection *connection)
         connection_process(connection);
 }
 
-void http_server_reply(struct http_call *public, unsigned status,
+void http_server_reply(struct http_server_request *public, unsigned status,
                        const struct http_field *fields, size_t field_count,
                        struct slice body)
 {
-    struct call *call = call_of(public);
+    struct http_server_call *call = call_of(public);
     struct connection *connection = call->connection;
 
     if (connection == NULL) {
@@ -134,10 +135,10 @@ void http_server_reply(struct http_call *public, unsigned status,
     go_on(connection);
 }
 
-void http_server_reply_begin(struct http_call *public, unsigned status,
+void http_server_reply_begin(struct http_server_request *public, unsigned status,
                              const struct http_field *fields, size_t field_count)
 {
-    struct call *call = call_of(public);
+    struct http_server_call *call = call_of(public);
 
     if (call->connection == NULL || call->begun)
         return;
@@ -147,14 +148,14 @@ void http_server_reply_begin(struct http_call *public, unsigned status,
     connection_send_responses(call->connection);
 }
 
-static bool is_first(const struct call *call)
+static bool is_first(const struct http_server_call *call)
 {
     return call->connection->calls.next == &call->link;
 }
 
-enum result http_server_reply_write(struct http_call *public, struct slice data)
+enum result http_server_reply_write(struct http_server_request *public, struct slice data)
 {
-    struct call *call = call_of(public);
+    struct http_server_call *call = call_of(public);
     char head[CHUNKED_HEAD_MAX];
 
     if (call->connection == NULL)
@@ -175,18 +176,18 @@ enum result http_server_reply_write(struct http_call *public, struct slice data)
     return call->connection == NULL ? GW_CLOSED : GW_OK;
 }
 
-size_t http_server_reply_queued(struct http_call *public)
+size_t http_server_reply_queued(struct http_server_request *public)
 {
-    const struct call *call = call_of(public);
+    const struct http_server_call *call = call_of(public);
     if (call->connection == NULL)
         return 0;
     return call->response.size +
            (is_first(call) ? stream_queued_bytes(call->connection->stream) : 0);
 }
 
-void http_server_reply_end(struct http_call *public)
+void http_server_reply_end(struct http_server_request *public)
 {
-    struct call *call = call_of(public);
+    struct http_server_call *call = call_of(public);
     struct connection *connection = call->connection;
 
     if (connection == NULL) {
@@ -204,23 +205,23 @@ void http_server_reply_end(struct http_call *public)
 void http_write_problem(struct buffer *out, unsigned status, enum result code,
                         const char *detail)
 {
-    struct emit emit;
+    struct json_writer writer;
 
-    emit_init(&emit, out, false);
-    emit_object(&emit);
-    problem_head_emit(&emit, http_status_text(status), status, code, detail);
-    emit_key(&emit, "errors");
-    emit_array(&emit);
-    emit_array_end(&emit);
-    emit_key(&emit, "revision");
-    emit_null(&emit);
-    emit_key(&emit, "changed");
-    emit_array(&emit);
-    emit_array_end(&emit);
-    emit_object_end(&emit);
+    json_writer_init(&writer, out, false);
+    json_write_object(&writer);
+    problem_head_emit(&writer, http_status_text(status), status, code, detail);
+    json_write_key(&writer, "errors");
+    json_write_array(&writer);
+    json_write_array_end(&writer);
+    json_write_key(&writer, "revision");
+    json_write_null(&writer);
+    json_write_key(&writer, "changed");
+    json_write_array(&writer);
+    json_write_array_end(&writer);
+    json_write_object_end(&writer);
 }
 
-void http_server_reply_error(struct http_call *public, const struct error *err)
+void http_server_reply_error(struct http_server_request *public, const struct error *err)
 {
     struct buffer text;
     unsigned status = (unsigned)result_http_status(err->code);

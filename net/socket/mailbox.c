@@ -72,7 +72,7 @@ bool mailbox_post(struct mailbox *mailbox, struct mail *mail)
     } while (!atomic_compare_exchange_weak(&mailbox->head, &head, mail));
     /* If the mailbox was not empty, a wakeup is already pending. */
     if (head == NULL)
-        wakeup_ring(&mailbox->wakeup);
+        wakeup_signal(&mailbox->wakeup);
     atomic_fetch_sub(&mailbox->sender_count, 1);
     return true;
 }

@@ -43,7 +43,7 @@ enum result wakeup_open(struct wakeup *wakeup, uv_loop_t *loop, wakeup_fn callba
     return GW_OK;
 }
 
-void wakeup_ring(struct wakeup *wakeup)
+void wakeup_signal(struct wakeup *wakeup)
 {
     const uint64_t one = 1;
 

@@ -27,7 +27,7 @@ struct wakeup {
 enum result wakeup_open(struct wakeup *wakeup, uv_loop_t *loop, wakeup_fn callback,
                         struct error *err);
 /* Any thread. Writes before this call are visible to the callback that follows. */
-void wakeup_ring(struct wakeup *wakeup);
+void wakeup_signal(struct wakeup *wakeup);
 /* Loop's thread. `closed` (may be NULL) runs once the handle is closed. It does not run if
  * the wakeup is not open. */
 void wakeup_close(struct wakeup *wakeup, wakeup_fn closed);

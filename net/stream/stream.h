@@ -45,8 +45,8 @@ struct stream_options {
     /* Instead of `tls`: a Service's upstream TLS settings, and the endpoint's host as
      * tls_upstream_session takes it. Shared. The stream has no identity. */
     struct tls_upstream *dial;
-    struct slice dial_host;
-    bool dial_needs_h2; /* offers only h2 by ALPN, whatever the Service offers */
+    struct slice upstream_tls_host;
+    bool upstream_needs_h2; /* offers only h2 by ALPN, whatever the Service offers */
     /* Sent first, before any TLS handshake: a PROXY protocol header. Copied. */
     struct slice preamble;
     /* A failed write drops the queue but is not an error, so that what the peer sent before

@@ -109,9 +109,9 @@ static enum result stream_new(uv_loop_t *loop, const struct stream_options *opti
         stream->transport = STREAM_TLS;
     } else if (options->dial != NULL) {
         const char *failure = tls_upstream_failure(options->dial);
-        stream->ssl = tls_upstream_session(options->dial, options->dial_host);
+        stream->ssl = tls_upstream_session(options->dial, options->upstream_tls_host);
         if (stream->ssl == NULL ||
-            (options->dial_needs_h2 &&
+            (options->upstream_needs_h2 &&
              SSL_set_alpn_protos(stream->ssl, (const uint8_t *)"\2h2", 3) != 0)) {
             SSL_free(stream->ssl);
             free(stream);

@@ -208,7 +208,7 @@ static bool set_session_id(struct tls_server *server, SSL_CTX *ssl,
 
     buffer_init(&text, 0);
     buffer_printf(&text, "gw/%d/", (int)config->client);
-    if (config->client != TLS_SERVER_CLIENT_NONE && config->fellows_of == NULL)
+    if (config->client != TLS_SERVER_CLIENT_NONE && config->peer_cluster_id == NULL)
         buffer_append_slice(&text, SLICE("chain/"));
     buffer_append_slice(&text, config->client_ca);
     SHA256((const unsigned char *)text.data, text.size, digest);
@@ -320,8 +320,8 @@ static enum result make_context(struct tls_server *server, struct set *set,
     enum result result = trust_client_cas(set->ssl, config, err);
     if (result != GW_OK)
         return result;
-    return config->fellows_of == NULL ||
-                   tls_peer_verify_require(set->ssl, config->fellows_of)
+    return config->peer_cluster_id == NULL ||
+                   tls_peer_verify_require(set->ssl, config->peer_cluster_id)
                ? GW_OK
                : error_set(err, GW_NO_MEMORY, "create a TLS context");
 }

@@ -42,7 +42,8 @@ struct tls_server_config {
     bool is_compatible;   /* CBC with SHA-2 as well */
     enum tls_server_client client;
     struct slice client_ca; /* PEM */
-    const char *fellows_of; /* if not NULL, clients must also be nodes of this cluster */
+    const char
+        *peer_cluster_id; /* if not NULL, clients must also be nodes of this cluster */
     const char *protocols[TLS_SERVER_PROTOCOLS_MAX + 1]; /* static, in order; NULL ends */
     struct tls_tickets tickets;                          /* copied */
 };

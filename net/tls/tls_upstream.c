@@ -118,7 +118,8 @@ static enum result configure(struct tls_upstream *upstream,
     enum result result = configure_trust(ssl, config, err);
     if (result != GW_OK)
         return result;
-    return config->fellows_of == NULL || tls_peer_verify_require(ssl, config->fellows_of)
+    return config->peer_cluster_id == NULL ||
+                   tls_peer_verify_require(ssl, config->peer_cluster_id)
                ? GW_OK
                : error_set(err, GW_NO_MEMORY, "create a TLS context");
 }

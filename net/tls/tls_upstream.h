@@ -22,7 +22,8 @@ struct tls_upstream_config {
     const struct chain *chain; /* of the client certificate; NULL: none */
     EVP_PKEY *key;
     struct slice certificate; /* its name, for tls_upstream_certificate */
-    const char *fellows_of;   /* if not NULL, servers must also be nodes of this cluster */
+    const char
+        *peer_cluster_id; /* if not NULL, servers must also be nodes of this cluster */
     const char *protocols[TLS_UPSTREAM_PROTOCOLS_MAX + 1]; /* ALPN, in order; NULL ends */
 };
 

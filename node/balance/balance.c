@@ -40,25 +40,25 @@
 /* Members that one with recent failures is compared with. */
 #define COMPARED_MAX 16u
 
-static struct endpoint_live *live_of(const struct balance_call *call,
+static struct endpoint_live *live_of(const struct balance_request *request,
                                      const struct balance_member *member)
 {
-    return call->live == NULL ? NULL : call->live[member->index];
+    return request->live == NULL ? NULL : request->live[member->index];
 }
 
-static bool takes_state(const struct balance_call *call,
+static bool takes_state(const struct balance_request *request,
                         const struct balance_member *member, enum health_status state)
 {
     return state == HEALTH_STATE_UP ||
-           (call->takes_down && state == HEALTH_STATE_DOWN &&
-            !(call->spares_held &&
+           (request->takes_down && state == HEALTH_STATE_DOWN &&
+            !(request->spares_held &&
               health_slot_by(member->health_state) == HEALTH_STATE_BY_OPERATOR));
 }
 
 /* Notes which members are down, so that they start slowly when they return. Workers get no
  * notification, so a member that this worker never saw down returns at full weight. */
-static bool is_up(const struct balance_call *call, const struct balance_member *member,
-                  struct endpoint_live *live)
+static bool is_up(const struct balance_request *request,
+                  const struct balance_member *member, struct endpoint_live *live)
 {
     enum health_status state = member->health_state == NULL
                                    ? HEALTH_STATE_UP
@@ -70,16 +70,16 @@ static bool is_up(const struct balance_call *call, const struct balance_member *
         live->was_down = false;
         /* Unless the health state ramps it up itself. */
         if (health_slot_share(member->health_state) == HEALTH_STATE_ALL)
-            live->since_us = call->now_us;
+            live->since_us = request->now_us;
     }
-    return takes_state(call, member, state);
+    return takes_state(request, member, state);
 }
 
 /* The admitted share of the requests that balancing would give the member. */
-static uint32_t allowed_of(const struct balance_call *call,
+static uint32_t allowed_of(const struct balance_request *request,
                            const struct balance_member *member)
 {
-    return member->health_state == NULL || call->takes_down
+    return member->health_state == NULL || request->takes_down
                ? HEALTH_STATE_ALL
                : health_slot_share(member->health_state);
 }
@@ -93,80 +93,83 @@ static bool is_tried(const struct balance_member *member, const uint32_t *tried,
     return false;
 }
 
-static const struct suspicion *hang_of(const struct balance_call *call,
+static const struct suspicion *hang_of(const struct balance_request *request,
                                        const struct endpoint_live *live)
 {
-    return call->suspicion_for != NULL &&
-                   suspicion_has_parts(live->suspicion, call->now_us / 1000)
-               ? call->suspicion_for(call->request, live->suspicion)
+    return request->suspicion_for != NULL &&
+                   suspicion_has_parts(live->suspicion, request->now_us / 1000)
+               ? request->suspicion_for(request->request, live->suspicion)
                : live->suspicion;
 }
 
-bool balance_is_trial(const struct balance_call *call, const struct endpoint_live *live)
+bool balance_is_trial(const struct balance_request *request,
+                      const struct endpoint_live *live)
 {
-    const uint64_t now_ms = call->now_us / 1000;
+    const uint64_t now_ms = request->now_us / 1000;
 
-    if (live->suspicion == NULL || call->is_safe_trial == NULL)
+    if (live->suspicion == NULL || request->is_safe_trial == NULL)
         return false;
-    const struct suspicion *hang = hang_of(call, live);
+    const struct suspicion *hang = hang_of(request, live);
     return suspicion_hang(hang) != HANG_NONE && suspicion_wants_trial(hang, true, now_ms) &&
            (suspicion_wants_trial(hang, false, now_ms) ||
-            call->is_safe_trial(call->request));
+            request->is_safe_trial(request->request));
 }
 
-static bool is_avoided(const struct balance_call *call, const struct endpoint_live *live)
+static bool is_avoided(const struct balance_request *request,
+                       const struct endpoint_live *live)
 {
-    if (live == NULL || live->suspicion == NULL || call->avoid == BALANCE_AVOID_NOTHING)
+    if (live == NULL || live->suspicion == NULL || request->avoid == BALANCE_AVOID_NOTHING)
         return false;
-    if (suspicion_is_refusing(live->suspicion, call->now_us / 1000))
+    if (suspicion_is_refusing(live->suspicion, request->now_us / 1000))
         return true;
-    const struct suspicion *hang = hang_of(call, live);
-    if (call->avoid == BALANCE_AVOID_REFUSING || suspicion_hang(hang) == HANG_NONE)
+    const struct suspicion *hang = hang_of(request, live);
+    if (request->avoid == BALANCE_AVOID_REFUSING || suspicion_hang(hang) == HANG_NONE)
         return false;
-    return call->avoid == BALANCE_AVOID_OVERDUE ||
-           (suspicion_is_hung_for(hang, call->client) && !balance_is_trial(call, live));
+    return request->avoid == BALANCE_AVOID_OVERDUE ||
+           (suspicion_is_hung_for(hang, request->client) &&
+            !balance_is_trial(request, live));
 }
 
-static bool is_eligible(const struct balance_call *call,
+static bool is_eligible(const struct balance_request *request,
                         const struct balance_member *member)
 {
-    struct endpoint_live *live = live_of(call, member);
+    struct endpoint_live *live = live_of(request, member);
 
-    if (!is_up(call, member, live) || (member->region & call->avoided) != 0 ||
-        is_tried(member, call->tried, call->tried_count) || is_avoided(call, live))
+    if (!is_up(request, member, live) || (member->region & request->avoided) != 0 ||
+        is_tried(member, request->tried, request->tried_count) || is_avoided(request, live))
         return false;
-    return live == NULL || !endpoint_live_is_full(live, call->in_flight_max);
+    return live == NULL || !endpoint_live_is_full(live, request->in_flight_max);
 }
 
-static uint32_t share_of(const struct balance_call *call,
+static uint32_t share_of(const struct balance_request *request,
                          const struct balance_member *member)
 {
-    const struct endpoint_live *live = live_of(call, member);
+    const struct endpoint_live *live = live_of(request, member);
 
     return live == NULL ? ENDPOINT_SHARE_ALL
-                        : endpoint_live_share(live, call->now_us, call->slow_for_ms,
-                                              call->slow_from);
+                        : endpoint_live_share(live, request->now_us, request->slow_for_ms,
+                                              request->slow_from);
 }
 
 /* Whether a request that maps to the member by key or cookie may go there. */
-static bool may_keep(const struct balance_call *call, const struct balance_member *member,
-                     uint64_t key)
+static bool may_keep(const struct balance_request *request,
+                     const struct balance_member *member, uint64_t key)
 {
-    uint32_t allowed = allowed_of(call, member);
+    uint32_t allowed = allowed_of(request, member);
 
     return allowed == HEALTH_STATE_ALL ||
            ring_affinity(key, member->id) % HEALTH_STATE_ALL < allowed;
 }
 
 /* Any member, by weight. */
-static const struct balance_member *draw(const struct balance_call *call,
+static const struct balance_member *draw(const struct balance_request *request,
                                          const struct balance_tier *tier)
 {
-    const struct balance_member *members = call->set->members;
+    const struct balance_member *members = request->set->members;
 
     if (tier->same_weights)
-        return &members[tier->begin + rng_below(call->rng, tier->end - tier->begin)];
-    uint64_t at = rng_below(call->rng, tier->weight);
+        return &members[tier->begin + rng_below(request->rng, tier->end - tier->begin)];
+    uint64_t at = rng_below(request->rng, tier->weight);
     uint32_t low = tier->begin, high = tier->end - 1;
     while (low < high) {
         uint32_t middle = low + (high - low) / 2;
@@ -179,16 +182,17 @@ static const struct balance_member *draw(const struct balance_call *call,
 }
 
 /* An eligible member other than `besides`, by weight; NULL: there is none. */
-static const struct balance_member *draw_eligible(const struct balance_call *call,
+static const struct balance_member *draw_eligible(const struct balance_request *request,
                                                   const struct balance_tier *tier,
                                                   const struct balance_member *besides)
 {
     for (unsigned i = 0; i < DRAWS_MAX; i++) {
-        const struct balance_member *member = draw(call, tier);
-        if (member == besides || !is_eligible(call, member))
+        const struct balance_member *member = draw(request, tier);
+        if (member == besides || !is_eligible(request, member))
             continue;
-        uint32_t share = share_of(call, member);
-        if (share == ENDPOINT_SHARE_ALL || rng_below(call->rng, ENDPOINT_SHARE_ALL) < share)
+        uint32_t share = share_of(request, member);
+        if (share == ENDPOINT_SHARE_ALL ||
+            rng_below(request->rng, ENDPOINT_SHARE_ALL) < share)
             return member;
     }
     /* Weighted reservoir sampling, in one pass. A share of 0 still gets a small weight,
@@ -196,14 +200,14 @@ static const struct balance_member *draw_eligible(const struct balance_call *cal
     const struct balance_member *chosen = NULL;
     uint64_t weight = 0;
     for (uint32_t i = tier->begin; i < tier->end; i++) {
-        const struct balance_member *member = &call->set->members[i];
-        if (member == besides || !is_eligible(call, member))
+        const struct balance_member *member = &request->set->members[i];
+        if (member == besides || !is_eligible(request, member))
             continue;
-        uint64_t own = (uint64_t)member->weight * share_of(call, member);
+        uint64_t own = (uint64_t)member->weight * share_of(request, member);
         if (own == 0)
             own = 1;
         weight += own;
-        if (rng_below(call->rng, weight) < own)
+        if (rng_below(request->rng, weight) < own)
             chosen = member;
     }
     return chosen;
@@ -215,23 +219,24 @@ static bool is_failing(const struct endpoint_live *live)
     return live != NULL && live->run >= 2;
 }
 
-static double cost_of(const struct balance_call *call, const struct balance_member *member,
-                      bool is_by_load)
+static double cost_of(const struct balance_request *request,
+                      const struct balance_member *member, bool is_by_load)
 {
-    const struct endpoint_live *live = live_of(call, member);
+    const struct endpoint_live *live = live_of(request, member);
 
-    if (live != NULL && balance_is_trial(call, live)) /* its load would keep trials away */
+    if (live != NULL &&
+        balance_is_trial(request, live)) /* its load would keep trials away */
         return 0;
     if (is_by_load)
         return live == NULL ? 1 : live->in_flight + 1.0;
-    return live == NULL ? 0 : endpoint_live_cost(live, call->now_us, call->decay_ms);
+    return live == NULL ? 0 : endpoint_live_cost(live, request->now_us, request->decay_ms);
 }
 
 /* Never 0, because a new member is better than none. */
-static double warm_weight_of(const struct balance_call *call,
+static double warm_weight_of(const struct balance_request *request,
                              const struct balance_member *member)
 {
-    return (double)member->weight * (share_of(call, member) + 1);
+    return (double)member->weight * (share_of(request, member) + 1);
 }
 
 /* The load of a tier's eligible members, their weight, and their best latency. */
@@ -241,19 +246,19 @@ struct tier_load {
     double fastest_us;  /* 0: no member has a sample */
 };
 
-static struct tier_load tier_load_of(const struct balance_call *call,
+static struct tier_load tier_load_of(const struct balance_request *request,
                                      const struct balance_tier *tier)
 {
     struct tier_load tier_load = {0};
 
     for (uint32_t i = tier->begin; i < tier->end; i++) {
-        const struct balance_member *member = &call->set->members[i];
-        if (!is_eligible(call, member))
+        const struct balance_member *member = &request->set->members[i];
+        if (!is_eligible(request, member))
             continue;
-        const struct endpoint_live *live = live_of(call, member);
+        const struct endpoint_live *live = live_of(request, member);
         tier_load.calls += live == NULL ? 0 : live->in_flight;
         tier_load.weight += member->weight;
-        tier_load.warm_weight += warm_weight_of(call, member);
+        tier_load.warm_weight += warm_weight_of(request, member);
         if (live != NULL && live->has_sample && !is_failing(live) &&
             (tier_load.fastest_us == 0 || live->ewma_us < tier_load.fastest_us))
             tier_load.fastest_us = live->ewma_us;
@@ -268,28 +273,30 @@ static struct tier_load tier_load_of(const struct balance_call *call,
 /* How many times slower than the best member, at least 1. An average decays without
  * requests. The lower bound keeps a member with a small weight, and so few requests, from
  * looking fast. */
-static double slowness_of(const struct balance_call *call, const struct endpoint_live *live,
+static double slowness_of(const struct balance_request *request,
+                          const struct endpoint_live *live,
                           const struct tier_load *tier_load)
 {
-    if (call->method == BALANCE_LEAST_REQUEST || live == NULL || !live->has_sample ||
+    if (request->method == BALANCE_LEAST_REQUEST || live == NULL || !live->has_sample ||
         is_failing(live) || tier_load->fastest_us <= 0)
         return 1;
-    double slower = endpoint_live_latency(live, call->now_us, call->decay_ms) /
+    double slower = endpoint_live_latency(live, request->now_us, request->decay_ms) /
                     (ALIKE * tier_load->fastest_us);
     return slower <= 1 ? 1 : slower;
 }
 
 /* Weight divided by cost. Requests in flight count by how far they exceed the member's
  * share of the total. */
-static double merit_of(const struct balance_call *call, const struct balance_member *member,
+static double merit_of(const struct balance_request *request,
+                       const struct balance_member *member,
                        const struct tier_load *tier_load)
 {
-    const struct endpoint_live *live = live_of(call, member);
+    const struct endpoint_live *live = live_of(request, member);
     double calls = live == NULL ? 0 : live->in_flight;
-    double weight = warm_weight_of(call, member);
+    double weight = warm_weight_of(request, member);
     double due = (double)tier_load->calls * weight / tier_load->warm_weight;
 
-    return weight * (due + 1) / ((calls + 1) * slowness_of(call, live, tier_load));
+    return weight * (due + 1) / ((calls + 1) * slowness_of(request, live, tier_load));
 }
 
 static double fraction(struct rng *rng)
@@ -297,106 +304,109 @@ static double fraction(struct rng *rng)
     return (double)(rng_next(rng) >> 11) * 0x1p-53;
 }
 
-static const struct balance_member *pick_by_merit(const struct balance_call *call,
+static const struct balance_member *pick_by_merit(const struct balance_request *request,
                                                   const struct balance_tier *tier)
 {
-    const struct tier_load tier_load = tier_load_of(call, tier);
+    const struct tier_load tier_load = tier_load_of(request, tier);
     const struct balance_member *chosen = NULL;
     double all = 0;
 
     for (uint32_t i = tier->begin; i < tier->end; i++) {
-        const struct balance_member *member = &call->set->members[i];
-        if (!is_eligible(call, member))
+        const struct balance_member *member = &request->set->members[i];
+        if (!is_eligible(request, member))
             continue;
-        double own = merit_of(call, member, &tier_load);
+        double own = merit_of(request, member, &tier_load);
         all += own;
-        if (fraction(call->rng) * all < own)
+        if (fraction(request->rng) * all < own)
             chosen = member;
     }
     return chosen;
 }
 
-static const struct balance_member *pick_of_two(const struct balance_call *call,
+static const struct balance_member *pick_of_two(const struct balance_request *request,
                                                 const struct balance_tier *tier)
 {
     if (!tier->same_weights)
-        return pick_by_merit(call, tier);
-    const struct balance_member *first = draw_eligible(call, tier, NULL);
+        return pick_by_merit(request, tier);
+    const struct balance_member *first = draw_eligible(request, tier, NULL);
     if (first == NULL || tier->end - tier->begin == 1)
         return first;
-    const struct balance_member *second = draw_eligible(call, tier, first);
+    const struct balance_member *second = draw_eligible(request, tier, first);
     if (second == NULL)
         return first;
-    const bool is_by_load = call->method == BALANCE_LEAST_REQUEST ||
-                            is_failing(live_of(call, first)) ||
-                            is_failing(live_of(call, second));
-    const double first_cost = cost_of(call, first, is_by_load);
-    const double second_cost = cost_of(call, second, is_by_load);
+    const bool is_by_load = request->method == BALANCE_LEAST_REQUEST ||
+                            is_failing(live_of(request, first)) ||
+                            is_failing(live_of(request, second));
+    const double first_cost = cost_of(request, first, is_by_load);
+    const double second_cost = cost_of(request, second, is_by_load);
     if (second_cost >= first_cost)
         return first;
     /* Among few members, the second draw finds a new one whatever its share, and it is the
      * idlest. So it must be cheaper by the factor by which its share is smaller. */
-    return second_cost * share_of(call, first) < first_cost * share_of(call, second)
+    return second_cost * share_of(request, first) < first_cost * share_of(request, second)
                ? second
                : first;
 }
 
-static double excess_rejections(const struct balance_call *call,
+static double excess_rejections(const struct balance_request *request,
                                 const struct balance_member *member,
                                 const struct balance_member *other)
 {
-    const struct endpoint_live *live = live_of(call, member);
+    const struct endpoint_live *live = live_of(request, member);
 
-    return live == NULL ? 0 : endpoint_live_excess_rejections(live, live_of(call, other));
+    return live == NULL ? 0
+                        : endpoint_live_excess_rejections(live, live_of(request, other));
 }
 
 /* A member that returns 4xx at once looks fast and idle. It keeps a request only if a draw
  * by weight finds no member with fewer 4xx, which limits it to its share by weight. */
-static const struct balance_member *pick_cheapest(const struct balance_call *call,
+static const struct balance_member *pick_cheapest(const struct balance_request *request,
                                                   const struct balance_tier *tier)
 {
-    const struct balance_member *member = pick_of_two(call, tier);
-    const struct endpoint_live *live = member == NULL ? NULL : live_of(call, member);
+    const struct balance_member *member = pick_of_two(request, tier);
+    const struct endpoint_live *live = member == NULL ? NULL : live_of(request, member);
 
     if (live == NULL || endpoint_live_excess_rejections(live, NULL) == 0 ||
-        balance_is_trial(call, live))
+        balance_is_trial(request, live))
         return member;
-    const struct balance_member *drawn = draw_eligible(call, tier, NULL);
-    return drawn != NULL && excess_rejections(call, member, drawn) > 0 ? drawn : member;
+    const struct balance_member *drawn = draw_eligible(request, tier, NULL);
+    return drawn != NULL && excess_rejections(request, member, drawn) > 0 ? drawn : member;
 }
 
 /* Whether `member` gives up this request because it fails more often than `other`. It does
  * not if `other` would return a 4xx instead. */
-static bool yields_to(const struct balance_call *call, const struct balance_member *member,
+static bool yields_to(const struct balance_request *request,
+                      const struct balance_member *member,
                       const struct balance_member *other)
 {
     static const struct endpoint_live unused = {0};
-    const struct endpoint_live *live = live_of(call, member),
-                               *better = live_of(call, other);
+    const struct endpoint_live *live = live_of(request, member),
+                               *better = live_of(request, other);
 
-    return live != NULL && live->failures > excess_rejections(call, other, member) &&
-           fraction(call->rng) >= endpoint_live_keeps(live,
-                                                      better != NULL ? better : &unused,
-                                                      call->now_us, call->decay_ms);
+    return live != NULL && live->failures > excess_rejections(request, other, member) &&
+           fraction(request->rng) >=
+               endpoint_live_keeps(live, better != NULL ? better : &unused, request->now_us,
+                                   request->decay_ms);
 }
 
 /* The eligible member with the fewest recent failures, of a random stretch of the tier. */
-static const struct balance_member *find_least_failing(const struct balance_call *call,
-                                                       const struct balance_tier *tier)
+static const struct balance_member *
+find_least_failing(const struct balance_request *request, const struct balance_tier *tier)
 {
     const uint32_t count = tier->end - tier->begin;
-    const uint32_t from = (uint32_t)rng_below(call->rng, count);
+    const uint32_t from = (uint32_t)rng_below(request->rng, count);
     const struct balance_member *soundest = NULL;
     double least = 2;
 
     for (uint32_t i = 0, seen = 0; i < count && seen < COMPARED_MAX && least > 0; i++) {
         const struct balance_member *member =
-            &call->set->members[tier->begin + (from + i) % count];
-        if (!is_eligible(call, member))
+            &request->set->members[tier->begin + (from + i) % count];
+        if (!is_eligible(request, member))
             continue;
-        const struct endpoint_live *live = live_of(call, member);
+        const struct endpoint_live *live = live_of(request, member);
         const double failures =
-            live == NULL ? 0 : endpoint_live_failures(live, call->now_us, call->decay_ms);
+            live == NULL ? 0
+                         : endpoint_live_failures(live, request->now_us, request->decay_ms);
         seen++;
         if (failures < least) {
             least = failures;
@@ -406,23 +416,23 @@ static const struct balance_member *find_least_failing(const struct balance_call
     return soundest;
 }
 
-static const struct balance_member *pick_by_load(const struct balance_call *call,
+static const struct balance_member *pick_by_load(const struct balance_request *request,
                                                  const struct balance_tier *tier)
 {
-    const struct balance_member *member = pick_cheapest(call, tier);
-    const struct endpoint_live *live = member == NULL ? NULL : live_of(call, member);
+    const struct balance_member *member = pick_cheapest(request, tier);
+    const struct endpoint_live *live = member == NULL ? NULL : live_of(request, member);
 
-    if (live == NULL || live->failures == 0 || balance_is_trial(call, live))
+    if (live == NULL || live->failures == 0 || balance_is_trial(request, live))
         return member;
-    const struct balance_member *soundest = find_least_failing(call, tier);
+    const struct balance_member *soundest = find_least_failing(request, tier);
     uint32_t tried[BALANCE_TRIED_MAX + 2 * PASSED_MAX];
-    struct balance_call again = *call;
+    struct balance_request again = *request;
 
-    for (uint32_t i = 0; i < call->tried_count; i++)
-        tried[i] = call->tried[i];
+    for (uint32_t i = 0; i < request->tried_count; i++)
+        tried[i] = request->tried[i];
     again.tried = tried;
     for (unsigned i = 0; i < PASSED_MAX && member != NULL; i++) {
-        if (soundest == NULL || !yields_to(call, member, soundest))
+        if (soundest == NULL || !yields_to(request, member, soundest))
             return member;
         tried[again.tried_count++] = member->index;
         member = pick_cheapest(&again, tier);
@@ -432,21 +442,21 @@ static const struct balance_member *pick_by_load(const struct balance_call *call
 
 /* Smooth weighted round robin [nginx]: every member gains its weight, the one
  * that has most is taken and pays the sum. Spreads 5:1:1 as a b a a c a a. */
-static const struct balance_member *pick_round_robin(const struct balance_call *call,
+static const struct balance_member *pick_round_robin(const struct balance_request *request,
                                                      const struct balance_tier *tier)
 {
     const struct balance_member *chosen = NULL;
     int64_t total = 0, most = INT64_MIN;
 
     for (uint32_t i = tier->begin; i < tier->end; i++) {
-        const struct balance_member *member = &call->set->members[i];
-        if (!is_eligible(call, member))
+        const struct balance_member *member = &request->set->members[i];
+        if (!is_eligible(request, member))
             continue;
-        struct endpoint_live *live = live_of(call, member);
+        struct endpoint_live *live = live_of(request, member);
         if (live == NULL) { /* it has had no request yet */
             return member;
         }
-        int64_t own = (int64_t)member->weight * share_of(call, member);
+        int64_t own = (int64_t)member->weight * share_of(request, member);
         live->round += own;
         total += own;
         if (live->round > most) {
@@ -455,32 +465,32 @@ static const struct balance_member *pick_round_robin(const struct balance_call *
         }
     }
     if (chosen != NULL)
-        live_of(call, chosen)->round -= total;
+        live_of(request, chosen)->round -= total;
     return chosen;
 }
 
 /* Whether one more request keeps the member within the bound. A single request always does,
  * so the tier's load is summed only when the first choice is busy. */
-static bool is_within_bound(const struct balance_call *call,
+static bool is_within_bound(const struct balance_request *request,
                             const struct balance_tier *tier,
                             const struct balance_member *member,
                             struct tier_load *tier_load)
 {
-    const struct endpoint_live *live = live_of(call, member);
+    const struct endpoint_live *live = live_of(request, member);
 
-    if (call->bound == 0 || live == NULL || live->in_flight == 0)
+    if (request->bound == 0 || live == NULL || live->in_flight == 0)
         return true;
     if (tier_load->weight == 0)
-        *tier_load = tier_load_of(call, tier);
+        *tier_load = tier_load_of(request, tier);
     /* in_flight + 1 <= ceil(bound x (calls + 1) x weight / all weights) */
-    double most = (double)call->bound / 10000.0 * (double)(tier_load->calls + 1) *
+    double most = (double)request->bound / 10000.0 * (double)(tier_load->calls + 1) *
                   (double)member->weight / (double)tier_load->weight;
     return (double)live->in_flight < most;
 }
 
 /* Rendezvous hashing over all members. It is as stable as the ring, and takes one pass
  * however many are down. */
-static const struct balance_member *pick_by_affinity(const struct balance_call *call,
+static const struct balance_member *pick_by_affinity(const struct balance_request *request,
                                                      const struct balance_tier *tier,
                                                      struct tier_load *tier_load)
 {
@@ -488,16 +498,17 @@ static const struct balance_member *pick_by_affinity(const struct balance_call *
     uint64_t most = 0, most_of_any = 0;
 
     for (uint32_t i = tier->begin; i < tier->end; i++) {
-        const struct balance_member *member = &call->set->members[i];
-        if (!is_eligible(call, member))
+        const struct balance_member *member = &request->set->members[i];
+        if (!is_eligible(request, member))
             continue;
-        uint64_t affinity = ring_affinity(call->key, member->id);
+        uint64_t affinity = ring_affinity(request->key, member->id);
         if (any == NULL || affinity > most_of_any) {
             any = member;
             most_of_any = affinity;
         }
-        if ((chosen == NULL || affinity > most) && may_keep(call, member, call->key) &&
-            is_within_bound(call, tier, member, tier_load)) {
+        if ((chosen == NULL || affinity > most) &&
+            may_keep(request, member, request->key) &&
+            is_within_bound(request, tier, member, tier_load)) {
             chosen = member;
             most = affinity;
         }
@@ -505,77 +516,78 @@ static const struct balance_member *pick_by_affinity(const struct balance_call *
     return chosen != NULL ? chosen : any;
 }
 
-static const struct balance_member *pick_by_key(const struct balance_call *call,
+static const struct balance_member *pick_by_key(const struct balance_request *request,
                                                 const struct balance_tier *tier)
 {
     struct tier_load tier_load = {0};
 
-    if (!call->has_key || tier->ring.count == 0)
-        return pick_by_load(call, tier);
+    if (!request->has_key || tier->ring.count == 0)
+        return pick_by_load(request, tier);
     const struct balance_member *home = NULL; /* the key's member, but over the bound */
-    uint32_t at = ring_find(&tier->ring, call->key);
+    uint32_t at = hash_ring_find(&tier->ring, request->key);
     for (uint32_t i = 0; i < WALK_MAX && i < tier->ring.count; i++) {
         const struct balance_member *member =
-            &call->set->members[tier->begin + tier->ring.points[at].owner];
+            &request->set->members[tier->begin + tier->ring.points[at].owner];
         at = at + 1 == tier->ring.count ? 0 : at + 1;
-        if (!is_eligible(call, member) || !may_keep(call, member, call->key))
+        if (!is_eligible(request, member) || !may_keep(request, member, request->key))
             continue;
-        if (is_within_bound(call, tier, member, &tier_load))
-            return home != NULL && (excess_rejections(call, member, home) > 0 ||
-                                    yields_to(call, member, home))
+        if (is_within_bound(request, tier, member, &tier_load))
+            return home != NULL && (excess_rejections(request, member, home) > 0 ||
+                                    yields_to(request, member, home))
                        ? home
                        : member;
         if (home == NULL)
             home = member;
     }
-    return pick_by_affinity(call, tier, &tier_load);
+    return pick_by_affinity(request, tier, &tier_load);
 }
 
-static const struct balance_member *pick_in(const struct balance_call *call,
+static const struct balance_member *pick_in(const struct balance_request *request,
                                             const struct balance_tier *tier)
 {
-    switch (call->method) {
+    switch (request->method) {
     case BALANCE_P2C_EWMA:
     case BALANCE_LEAST_REQUEST:
-        return pick_by_load(call, tier);
+        return pick_by_load(request, tier);
     case BALANCE_ROUND_ROBIN:
-        return pick_round_robin(call, tier);
+        return pick_round_robin(request, tier);
     case BALANCE_RANDOM:
-        return draw_eligible(call, tier, NULL);
+        return draw_eligible(request, tier, NULL);
     case BALANCE_HASH:
-        return pick_by_key(call, tier);
+        return pick_by_key(request, tier);
     }
     return NULL;
 }
 
-static bool is_admitted(const struct balance_call *call,
+static bool is_admitted(const struct balance_request *request,
                         const struct balance_member *member)
 {
-    uint32_t allowed = allowed_of(call, member);
+    uint32_t allowed = allowed_of(request, member);
 
-    return allowed == HEALTH_STATE_ALL || (call->method == BALANCE_HASH && call->has_key) ||
-           rng_below(call->rng, HEALTH_STATE_ALL) < allowed;
+    return allowed == HEALTH_STATE_ALL ||
+           (request->method == BALANCE_HASH && request->has_key) ||
+           rng_below(request->rng, HEALTH_STATE_ALL) < allowed;
 }
 
 /* Picks a member other than `first`, which is skipped this time. Returns `first` if there
  * is none. */
-static const struct balance_member *pick_besides(const struct balance_call *call,
+static const struct balance_member *pick_besides(const struct balance_request *request,
                                                  const struct balance_tier *tier,
                                                  const struct balance_member *first)
 {
     uint32_t tried[BALANCE_TRIED_MAX + PASSED_MAX];
-    struct balance_call again = *call;
+    struct balance_request again = *request;
     const struct balance_member *member = first;
 
-    for (uint32_t i = 0; i < call->tried_count; i++)
-        tried[i] = call->tried[i];
+    for (uint32_t i = 0; i < request->tried_count; i++)
+        tried[i] = request->tried[i];
     again.tried = tried;
     for (unsigned i = 0; i < PASSED_MAX; i++) {
         tried[again.tried_count++] = member->index;
         member = pick_in(&again, tier);
         if (member == NULL)
             return first;
-        if (is_admitted(call, member))
+        if (is_admitted(request, member))
             return member;
     }
     return first;
@@ -583,15 +595,17 @@ static const struct balance_member *pick_besides(const struct balance_call *call
 
 /* Whether the request stays in the tier instead of spilling. With hashing, the same keys
  * always spill. */
-static bool is_kept(const struct balance_call *call, uint32_t tier)
+static bool is_kept(const struct balance_request *request, uint32_t tier)
 {
-    if (call->spill == NULL || tier + 1 == call->set->tier_count || call->takes_down)
+    if (request->spill == NULL || tier + 1 == request->set->tier_count ||
+        request->takes_down)
         return true;
-    uint32_t stays =
-        spill_stays(call->spill, call->set, tier, call->spill_factor, call->now_us);
+    uint32_t stays = spill_stays(request->spill, request->set, tier, request->spill_factor,
+                                 request->now_us);
     if (stays == HEALTH_STATE_ALL)
         return true;
-    uint64_t draw = call->has_key ? ring_affinity(call->key, tier) : rng_next(call->rng);
+    uint64_t draw =
+        request->has_key ? ring_affinity(request->key, tier) : rng_next(request->rng);
     return draw % HEALTH_STATE_ALL < stays;
 }
 
@@ -602,69 +616,74 @@ static bool is_available(const struct balance_member *member)
 }
 
 /* Two regions in panic would otherwise swap their traffic. */
-static bool can_help_out(const struct balance_call *call, const struct balance_tier *tier)
+static bool can_help_out(const struct balance_request *request,
+                         const struct balance_tier *tier)
 {
     uint64_t up = 0;
 
     for (uint32_t i = tier->begin; tier->is_remote && i < tier->end; i++)
-        up += is_available(&call->set->members[i]);
-    return up > 0 &&
-           up * HEALTH_STATE_ALL >= (uint64_t)(tier->end - tier->begin) * call->panic_below;
+        up += is_available(&request->set->members[i]);
+    return up > 0 && up * HEALTH_STATE_ALL >=
+                         (uint64_t)(tier->end - tier->begin) * request->panic_below;
 }
 
-static uint32_t pick_by_tier(const struct balance_call *call, bool may_spill)
+static uint32_t pick_by_tier(const struct balance_request *request, bool may_spill)
 {
-    for (uint32_t i = 0; i < call->set->tier_count; i++) {
-        const struct balance_tier *tier = &call->set->tiers[i];
-        if ((call->only_remote && !can_help_out(call, tier)) ||
-            (may_spill && !is_kept(call, i)))
+    for (uint32_t i = 0; i < request->set->tier_count; i++) {
+        const struct balance_tier *tier = &request->set->tiers[i];
+        if ((request->only_remote && !can_help_out(request, tier)) ||
+            (may_spill && !is_kept(request, i)))
             continue;
-        const struct balance_member *member = pick_in(call, tier);
+        const struct balance_member *member = pick_in(request, tier);
         if (member != NULL)
-            return is_admitted(call, member) ? member->index
-                                             : pick_besides(call, tier, member)->index;
+            return is_admitted(request, member)
+                       ? member->index
+                       : pick_besides(request, tier, member)->index;
     }
     return BALANCE_NONE;
 }
 
-static uint32_t pick(const struct balance_call *call)
+static uint32_t pick(const struct balance_request *request)
 {
-    if (call->sticky > 0) {
-        const struct balance_member *member = &call->set->members[call->sticky - 1];
-        const struct endpoint_live *live = live_of(call, member);
-        struct balance_call sticky = *call;
-        if (call->avoid == BALANCE_AVOID_HUNG && live != NULL && live->suspicion != NULL &&
-            suspicion_may_be_pause(hang_of(call, live), call->now_us / 1000))
+    if (request->sticky > 0) {
+        const struct balance_member *member = &request->set->members[request->sticky - 1];
+        const struct endpoint_live *live = live_of(request, member);
+        struct balance_request sticky = *request;
+        if (request->avoid == BALANCE_AVOID_HUNG && live != NULL &&
+            live->suspicion != NULL &&
+            suspicion_may_be_pause(hang_of(request, live), request->now_us / 1000))
             sticky.avoid = BALANCE_AVOID_REFUSING;
-        if (is_eligible(&sticky, member) && may_keep(call, member, rng_next(call->rng)))
+        if (is_eligible(&sticky, member) &&
+            may_keep(request, member, rng_next(request->rng)))
             return member->index;
     }
-    uint32_t index = pick_by_tier(call, true);
-    return index == BALANCE_NONE && call->spill != NULL ? pick_by_tier(call, false) : index;
+    uint32_t index = pick_by_tier(request, true);
+    return index == BALANCE_NONE && request->spill != NULL ? pick_by_tier(request, false)
+                                                           : index;
 }
 
-uint32_t balance_pick(const struct balance_call *call)
+uint32_t balance_pick(const struct balance_request *request)
 {
-    uint32_t index = pick(call);
+    uint32_t index = pick(request);
 
-    if (index != BALANCE_NONE || (call->avoided & call->set->regions) == 0)
+    if (index != BALANCE_NONE || (request->avoided & request->set->regions) == 0)
         return index;
-    struct balance_call again = *call;
+    struct balance_request again = *request;
     again.only_remote = false;
-    if (call->only_remote && (index = pick(&again)) != BALANCE_NONE)
+    if (request->only_remote && (index = pick(&again)) != BALANCE_NONE)
         return index;
     again.avoided = 0;
     return pick(&again);
 }
 
-bool balance_has_candidate(const struct balance_call *call)
+bool balance_has_candidate(const struct balance_request *request)
 {
-    for (uint32_t i = 0; i < call->set->member_count; i++) {
-        const struct balance_member *member = &call->set->members[i];
+    for (uint32_t i = 0; i < request->set->member_count; i++) {
+        const struct balance_member *member = &request->set->members[i];
         if ((member->health_state == NULL ||
-             takes_state(call, member, health_slot_state(member->health_state))) &&
-            !is_tried(member, call->tried, call->tried_count) &&
-            !is_avoided(call, live_of(call, member)))
+             takes_state(request, member, health_slot_state(member->health_state))) &&
+            !is_tried(member, request->tried, request->tried_count) &&
+            !is_avoided(request, live_of(request, member)))
             return true;
     }
     return false;

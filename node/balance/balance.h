@@ -75,7 +75,7 @@ enum balance_avoid {
     BALANCE_AVOID_OVERDUE, /* it has any overdue request */
 };
 
-struct balance_call {
+struct balance_request {
     const struct balance_set *set;
     enum balance method;
     /* By endpoint index. An entry, or the array, may be NULL: no requests yet. */
@@ -112,11 +112,12 @@ struct balance_call {
 /* Returns the endpoint's index, or BALANCE_NONE. The common case takes two draws. It scans
  * a tier if most members are ineligible, for round robin, if weights differ and cost
  * decides, and for hash if the key's endpoint is busy. */
-uint32_t balance_pick(const struct balance_call *call);
+uint32_t balance_pick(const struct balance_request *request);
 /* Whether balance_pick would find a member if none were at its limit. */
-bool balance_has_candidate(const struct balance_call *call);
+bool balance_has_candidate(const struct balance_request *request);
 /* Whether the request is the trial that this endpoint is due. */
-bool balance_is_trial(const struct balance_call *call, const struct endpoint_live *live);
+bool balance_is_trial(const struct balance_request *request,
+                      const struct endpoint_live *live);
 /* How many members could take a first attempt; 0 means 503. */
 uint32_t balance_available(const struct balance_set *set);
 /* Whether no member is available, for a reason other than that all are drained. */

@@ -28,14 +28,14 @@ static bool build_ring(struct arena *arena, const struct balance_member *members
                        struct balance_tier *tier)
 {
     uint32_t count = tier->end - tier->begin;
-    struct ring_owner *owners = arena_alloc(arena, count * sizeof *owners);
+    struct hash_ring_owner *owners = arena_alloc(arena, count * sizeof *owners);
 
     if (owners == NULL)
         return false;
     for (uint32_t i = 0; i < count; i++)
-        owners[i] = (struct ring_owner){members[tier->begin + i].id,
-                                        members[tier->begin + i].weight};
-    return ring_build(arena, owners, count, &tier->ring);
+        owners[i] = (struct hash_ring_owner){members[tier->begin + i].id,
+                                             members[tier->begin + i].weight};
+    return hash_ring_build(arena, owners, count, &tier->ring);
 }
 
 bool balance_set_build(struct arena *arena, const struct balance_input *inputs,

@@ -27,7 +27,8 @@ static int compare_points(const void *a, const void *b)
 }
 
 /* At least one, so that a small weight does not exclude an owner. */
-static uint32_t points_of(const struct ring_owner *owner, uint32_t count, uint64_t weight)
+static uint32_t points_of(const struct hash_ring_owner *owner, uint32_t count,
+                          uint64_t weight)
 {
     uint64_t all = (uint64_t)count * RING_POINTS;
     if (all > RING_POINTS_MAX)
@@ -36,8 +37,8 @@ static uint32_t points_of(const struct ring_owner *owner, uint32_t count, uint64
     return points == 0 ? 1 : (uint32_t)points;
 }
 
-bool ring_build(struct arena *arena, const struct ring_owner *owners, uint32_t count,
-                struct ring *ret_ring)
+bool hash_ring_build(struct arena *arena, const struct hash_ring_owner *owners,
+                     uint32_t count, struct ring *ret_ring)
 {
     uint64_t weight = 0;
     uint32_t total = 0, at = 0;
@@ -60,7 +61,7 @@ bool ring_build(struct arena *arena, const struct ring_owner *owners, uint32_t c
     return true;
 }
 
-uint32_t ring_find(const struct ring *ring, uint64_t key)
+uint32_t hash_ring_find(const struct ring *ring, uint64_t key)
 {
     uint32_t hash = (uint32_t)(mix(key) >> 32);
     uint32_t low = 0, high = ring->count;

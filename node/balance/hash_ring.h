@@ -23,17 +23,17 @@ struct ring {
     uint32_t count;
 };
 
-struct ring_owner {
+struct hash_ring_owner {
     uint64_t id;
     uint32_t weight; /* above 0 */
 };
 
 /* False: out of memory. */
-bool ring_build(struct arena *arena, const struct ring_owner *owners, uint32_t count,
-                struct ring *ret_ring);
+bool hash_ring_build(struct arena *arena, const struct hash_ring_owner *owners,
+                     uint32_t count, struct ring *ret_ring);
 /* The index of the point that a key belongs to. If that owner cannot take the key, try the
  * following points. The ring must not be empty. */
-uint32_t ring_find(const struct ring *ring, uint64_t key);
+uint32_t hash_ring_find(const struct ring *ring, uint64_t key);
 /* The rendezvous hashing score of a key and an owner. The highest wins. */
 uint64_t ring_affinity(uint64_t key, uint64_t id);
 

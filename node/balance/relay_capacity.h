@@ -9,9 +9,9 @@
 #define RELAY_CAPACITY_ALL 10000u /* shares are in 1/10,000 */
 
 struct relay_capacity {
-    uint32_t in_flight; /* all requests, including the one to admit */
-    uint32_t guests;    /* relayed requests, including the one to admit */
-    uint32_t share;     /* of the spare capacity: Cluster.relay.spare */
+    uint32_t in_flight;        /* all requests, including the one to admit */
+    uint32_t relayed_in_count; /* relayed requests, including the one to admit */
+    uint32_t share;            /* of the spare capacity: Cluster.relay.spare */
 };
 
 /* For a capacity that is known only from utilisation. A `busy` of RELAY_CAPACITY_ALL is

@@ -124,7 +124,7 @@ static enum result read_state(struct control *control, struct error *err)
         (struct log_clock){control->nodes.state.now_ms, control_now_ms(control)};
     control->visible_index = control->nodes.state.applied;
     control->visible_revision = control->nodes.state.revision;
-    control_place(control);
+    control_update_location(control);
     CONTROL_NOTIFY(load, control);
     return catalog_version_read(control->env, NULL, false, &control->visible, err);
 }
@@ -156,7 +156,7 @@ enum result control_open(uv_loop_t *loop, const struct control_options *options,
     return result;
 }
 
-void control_side_set(struct control *control, const struct control_side *side)
+void control_side_set(struct control *control, const struct control_data_plane *side)
 {
     control->side = *side;
     control->has_side = true;
@@ -229,7 +229,7 @@ static void close_member(struct control *control)
     mailbox_close(&control->mailbox, NULL);
 }
 
-void control_let_go(struct control *control)
+void control_release(struct control *control)
 {
     if (control == NULL || control->has_let_go)
         return;
@@ -262,7 +262,7 @@ void control_close(struct control *control)
 {
     if (control == NULL)
         return;
-    control_let_go(control);
+    control_release(control);
     RUN_SHUTDOWN_HOOK(deinit, control);
     ports_close_all();
     health_state_free(control->health_state);

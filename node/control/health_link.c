@@ -35,7 +35,7 @@ static void pass_to_health(struct control *control, struct member_forwarded *for
     if (control->is_health_up)
         control->health.forwarded(control->health.owner, forwarded);
     else
-        control_answer(control, forwarded, (struct slice){NULL, 0});
+        control_respond(control, forwarded, (struct slice){NULL, 0});
 }
 
 static enum result on_prepare(struct control *control, struct error *err)

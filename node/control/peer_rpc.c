@@ -12,7 +12,7 @@ void peer_rpc_dispatch(struct control *control, struct member_forwarded *forward
 
     if (handler == NULL || control->member == NULL || control->is_ending ||
         (forwarded->from == 0 && !handler->accepts_non_members))
-        control_answer_index(control, forwarded, GW_MALFORMED, 0);
+        control_respond_index(control, forwarded, GW_MALFORMED, 0);
     else
         handler->handle(control, forwarded);
 }

@@ -22,8 +22,8 @@ static void take_nodes(struct control *control, const struct nodes *nodes)
     memcpy(region, control->region, sizeof region);
     memcpy(zone, control->zone, sizeof zone);
     if (control->member != NULL)
-        nodes_tell(nodes, control->member);
-    control_place(control);
+        nodes_configure_member(nodes, control->member);
+    control_update_location(control);
     const struct nodes_change change = {.has_moved = strcmp(region, control->region) != 0 ||
                                                      strcmp(zone, control->zone) != 0,
                                         .has_witness_role_changed =
@@ -108,7 +108,7 @@ static void take_view(struct control *control, struct member_view *view)
     CONTROL_NOTIFY(after_view, control);
 }
 
-static void take_call(struct control *control, struct member_call *call)
+static void take_call(struct control *control, struct member_request *call)
 {
     control_module_each (module) {
         if (module->claims_call != NULL && module->claims_call(control, call))
@@ -124,8 +124,8 @@ void raft_events_deliver(struct mail *mail, void *owner)
     struct member_mail *head = container_of(mail, struct member_mail, mail);
 
     switch (head->type) {
-    case MEMBER_MAIL_CALL:
-        take_call(control, container_of(head, struct member_call, head));
+    case MEMBER_MAIL_REQUEST:
+        take_call(control, container_of(head, struct member_request, head));
         return;
     case MEMBER_MAIL_VIEW:
         take_view(control, container_of(head, struct member_view, head));

@@ -65,7 +65,7 @@ void check_cancel(struct check *check)
     free(check);
 }
 
-static enum result check_status(const struct target_watch *watch, unsigned status,
+static enum result check_status(const struct target_health_settings *watch, unsigned status,
                                 struct error *err)
 {
     for (uint32_t i = 0; i < watch->expect_count; i++)
@@ -81,7 +81,7 @@ static bool has_separate_port(const struct check *check)
     return port != 0 && port != check->endpoint->port;
 }
 
-static bool only_connects(const struct target_watch *watch)
+static bool only_connects(const struct target_health_settings *watch)
 {
     return watch->type == HEALTH_TCP || watch->type == HEALTH_NONE;
 }
@@ -89,7 +89,7 @@ static bool only_connects(const struct target_watch *watch)
 /* A separate health port may require the PROXY header or reject it, so both are tried. */
 static bool is_header_optional(const struct check *check)
 {
-    return check->service->introduces != 0 && has_separate_port(check) &&
+    return check->service->proxy_protocol_version != 0 && has_separate_port(check) &&
            !only_connects(check->service->watch);
 }
 
@@ -193,7 +193,7 @@ static void report(struct check *check, struct error err)
 /* `failure` NULL: everything that the check waits for has arrived. */
 static struct error evaluate(const struct check *check, const struct error *failure)
 {
-    const struct target_watch *watch = check->service->watch;
+    const struct target_health_settings *watch = check->service->watch;
     const struct http_response *response = &check->exchange.response;
     struct error err = ERROR_NONE;
 
@@ -261,7 +261,7 @@ static void on_tick(struct wheel_timer *timer, uint64_t now_ms)
  * TLS there is no ALPN to tell. */
 static bool may_fall_back_to_http1(const struct check *check)
 {
-    const struct target_watch *watch = check->service->watch;
+    const struct target_health_settings *watch = check->service->watch;
 
     return watch->type == HEALTH_HTTP && has_separate_port(check) &&
            check->exchange.h2 != NULL && check->exchange.response.status == 0;
@@ -312,7 +312,7 @@ static bool uses_h2(const struct check *check, bool is_https)
 
 static enum result send_request(struct check *check, struct error *err)
 {
-    const struct target_watch *watch = check->service->watch;
+    const struct target_health_settings *watch = check->service->watch;
     const bool is_https = tls_of(check->service) != NULL;
     struct http_request request = {
         .method = watch->method,
@@ -394,19 +394,22 @@ static enum result connect_to_endpoint(struct check *check, struct error *err)
     static const struct stream_events events = {
         .on_open = on_open, .on_data = on_data, .on_end = on_end, .on_error = on_error};
     const struct target_service *service = check->service;
-    struct stream_options options = {.dial = tls_of(service),
-                                     .dial_host = endpoint_name_of_server(check->endpoint),
-                                     .dial_needs_h2 = service->watch->type == HEALTH_GRPC,
-                                     .open_timeout_ms = service->watch->timeout_ms,
-                                     .reads_after_write_error = true};
+    struct stream_options options = {
+        .dial = tls_of(service),
+        .upstream_tls_host = endpoint_name_of_server(check->endpoint),
+        .upstream_needs_h2 = service->watch->type == HEALTH_GRPC,
+        .open_timeout_ms = service->watch->timeout_ms,
+        .reads_after_write_error = true};
     char header[PROXY_HEADER_V1_MAX + 1];
 
     /* The PROXY header says that the connection is the gateway's own. */
-    if (service->introduces != 0 && !only_connects(service->watch) && !check->omits_header)
+    if (service->proxy_protocol_version != 0 && !only_connects(service->watch) &&
+        !check->omits_header)
         options.preamble = slice_of(
             header,
             proxy_header_write(&(struct proxy_header){.has_source = false},
-                               (enum proxy_header_versions)service->introduces, header));
+                               (enum proxy_header_versions)service->proxy_protocol_version,
+                               header));
     return stream_connect(check->loop->uv, slice_from_string(check->target), &options,
                           &events, check, &check->stream, err);
 }
@@ -432,7 +435,7 @@ struct check *check_start(struct loop *loop, struct runtime_config *runtime,
                           const struct target_endpoint *endpoint, check_done_fn done,
                           void *owner)
 {
-    const struct target_watch *watch = service->watch;
+    const struct target_health_settings *watch = service->watch;
     struct check *check = has_free_descriptor() ? calloc(1, sizeof *check) : NULL;
     struct error err;
 

@@ -53,9 +53,9 @@ static void publish_remote(struct health *health, struct slice key,
     struct health_slot *slot =
         health_slot_find(health_state, slice_sub(key, 0, key.size - parts.region.size - 1));
     if (slot != NULL)
-        health_slot_say_remote(slot, health_state_region(health_state, parts.region),
-                               breaker == NULL ||
-                                   breaker_share(breaker) == HEALTH_STATE_ALL);
+        health_slot_publish_remote(slot, health_state_region(health_state, parts.region),
+                                   breaker == NULL ||
+                                       breaker_share(breaker) == HEALTH_STATE_ALL);
     health_slot_unref(health_state, slot);
 }
 

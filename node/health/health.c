@@ -30,7 +30,7 @@ struct order {
         size_t peer_count;
         struct {
             uint64_t id, seen_ms;
-        } peers[MEMBER_PEERS];
+        } peers[PEER_MAX];
     } view;
 };
 
@@ -111,8 +111,8 @@ static void follow_pace(struct health *health)
         runtime_config_settings(health->runtime);
 
     if (health->observer != NULL)
-        observer_pace(health->observer, settings->vote_rate);
-    arbiter_pace(health->arbiter, settings->verdict_rate, settings->verdict_burst);
+        observer_set_rate(health->observer, settings->vote_rate);
+    arbiter_set_rate(health->arbiter, settings->verdict_rate, settings->verdict_burst);
 }
 
 static void follow_snapshot(struct health *health)
@@ -216,15 +216,15 @@ static void call_returned(struct health *health, struct health_call *call)
             report_returned(health, call);
     }
     if (call->forwarded != NULL)
-        report_answer(health, call->forwarded, (struct slice){NULL, 0});
-    member_call_deinit(&call->member);
+        report_respond(health, call->forwarded, (struct slice){NULL, 0});
+    member_request_deinit(&call->member);
     free(call);
 }
 
 /* Messages about usage come hundreds of times a second, and concern nothing else. */
 static bool needs_turn(struct member_mail *head)
 {
-    if (head->type == MEMBER_MAIL_CALL)
+    if (head->type == MEMBER_MAIL_REQUEST)
         return container_of(head, struct health_call, member.head)->type < CALL_REPORT;
     if (head->type != MEMBER_MAIL_FORWARDED)
         return true;
@@ -240,7 +240,7 @@ static void on_mail(struct mail *mail, void *owner)
 
     if (needs_turn(head))
         health_soon(health);
-    if (head->type == MEMBER_MAIL_CALL) {
+    if (head->type == MEMBER_MAIL_REQUEST) {
         call_returned(health, container_of(head, struct health_call, member.head));
         return;
     }
@@ -295,7 +295,7 @@ static void order_post(struct health *health, struct order *order)
     free(order);
 }
 
-void health_snapshot(struct health *health, struct runtime_config *runtime)
+void health_set_runtime_config(struct health *health, struct runtime_config *runtime)
 {
     struct order *order = order_new(ORDER_SNAPSHOT);
 
@@ -357,7 +357,7 @@ bool health_call_post(struct health *health, struct health_call *call)
         member_post(health->member, &call->member);
     pthread_mutex_unlock(&health->member_lock);
     if (!has_member) {
-        member_call_deinit(&call->member);
+        member_request_deinit(&call->member);
         free(call);
     }
     return has_member;

@@ -55,7 +55,7 @@ void health_view(struct health *health, const struct member_view *view);
 /* Reports that new entries are visible in the store. */
 void health_visible(struct health *health);
 /* Takes one reference. */
-void health_snapshot(struct health *health, struct runtime_config *runtime);
+void health_set_runtime_config(struct health *health, struct runtime_config *runtime);
 /* Takes `forwarded`: a payload that begins with MESSAGE_FIRST_BYTE, received by the current
  * member instance. */
 void health_forwarded(struct health *health, struct member_forwarded *forwarded);

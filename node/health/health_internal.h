@@ -27,7 +27,7 @@ struct health_node {
 
 /* A call to the Raft member. It returns through the mailbox. */
 struct health_call {
-    struct member_call member; /* must be first: the struct is freed through it */
+    struct member_request member; /* must be first: the struct is freed through it */
     enum {
         CALL_TELL,
         CALL_ASK,
@@ -35,7 +35,7 @@ struct health_call {
         CALL_STANDING, /* from here on: quotas.c */
         CALL_CONFIRM,
         CALL_GRANTS,
-        CALL_PLEAS,
+        CALL_FLOOR_REQUESTS,
         CALL_DEAL,
         CALL_REPORT, /* from here on: usage.c, as struct usage_call */
         CALL_CHECKPOINT,
@@ -143,8 +143,8 @@ void scheduler_follow(struct health *health);
 
 /* report.c */
 /* Takes `forwarded`. */
-void report_answer(struct health *health, struct member_forwarded *forwarded,
-                   struct slice reply);
+void report_respond(struct health *health, struct member_forwarded *forwarded,
+                    struct slice reply);
 void report_turn(struct health *health);
 void report_returned(struct health *health, struct health_call *call);
 void report_heard(struct health *health, struct member_forwarded *forwarded);

@@ -54,9 +54,9 @@ static bool rules_of(void *owner, struct slice key, struct breaker_rules *ret_ru
     const struct health *health = owner;
     if (egress_breaker_is_key(key)) {
         if (health->runtime == NULL ||
-            !runtime_config_path_rules(health->runtime)->is_enabled)
+            !runtime_config_egress_rules(health->runtime)->is_enabled)
             return false;
-        *ret_rules = *runtime_config_path_rules(health->runtime);
+        *ret_rules = *runtime_config_egress_rules(health->runtime);
         return true;
     }
     const struct target_service *service = cluster_view_service(health, parts.service);
@@ -122,7 +122,7 @@ static void propose(struct health *health, const struct arbiter_work *work)
     struct health_call *call = calloc(1, sizeof *call);
 
     if (call != NULL) {
-        member_call_init(&call->member, MEMBER_PROPOSE, &health->mailbox);
+        member_request_init(&call->member, MEMBER_PROPOSE, &health->mailbox);
         call->type = CALL_PROPOSE;
         call->term = health->led_term;
         if (work->is_tick ? tick_encode(&call->member.payload, &header)
@@ -131,7 +131,7 @@ static void propose(struct health *health, const struct arbiter_work *work)
             if (health_call_post(health, call))
                 return;
         } else {
-            member_call_deinit(&call->member);
+            member_request_deinit(&call->member);
             free(call);
         }
     }

@@ -47,7 +47,7 @@ struct handle {
  * the lock is released. */
 struct news {
     size_t name_at, name_size, route_size; /* the route follows the name */
-    struct observer_news news;
+    struct observer_outcomes news;
 };
 
 static void *hook_open(void *owner, struct slice name)
@@ -94,7 +94,7 @@ static void hook_close(void *owner, void *tag)
 }
 
 /* Logs only the changes that affect requests. */
-static void log_decision(struct handle *handle, const struct observer_word *word)
+static void log_decision(struct handle *handle, const struct observer_decision *word)
 {
     static const char *const by[] = {[OBSERVER_BY_CLUSTER] = "cluster",
                                      [OBSERVER_BY_NODE] = "node",
@@ -128,7 +128,7 @@ static void log_decision(struct handle *handle, const struct observer_word *word
     handle->is_panic = word->is_panic;
 }
 
-static void hook_say(void *owner, void *tag, const struct observer_word *word)
+static void hook_say(void *owner, void *tag, const struct observer_decision *word)
 {
     static const enum health_state_by by[] = {
         [OBSERVER_BY_CLUSTER] = HEALTH_STATE_BY_CLUSTER,
@@ -140,15 +140,15 @@ static void hook_say(void *owner, void *tag, const struct observer_word *word)
         word->by == OBSERVER_BY_CLUSTER)
         symptom_record_recovery(handle->slot, health_time(owner).now_ms);
     log_decision(handle, word);
-    health_slot_say(handle->slot, &(struct health_slot_word){
-                                      .share = word->share,
-                                      .is_draining = word->is_drained,
-                                      .is_panic = word->is_panic,
-                                      .allows_extra_trials = word->allows_extra_trials,
-                                      .by = by[word->by],
-                                      .verdict = word->verdict,
-                                      .next_ms = word->next_ms,
-                                      .said_ms = health_time(owner).now_ms});
+    health_slot_publish(handle->slot, &(struct health_decision){
+                                          .share = word->share,
+                                          .is_draining = word->is_drained,
+                                          .is_panic = word->is_panic,
+                                          .allows_extra_trials = word->allows_extra_trials,
+                                          .by = by[word->by],
+                                          .verdict = word->verdict,
+                                          .next_ms = word->next_ms,
+                                          .said_ms = health_time(owner).now_ms});
 }
 
 /* Chooses a Service that can show whether the egress path is still broken: the most
@@ -164,7 +164,7 @@ static const struct target_service *choose_cut(struct health *health,
     for (uint32_t i = 0; i < count; i++) {
         const struct target_service *service =
             runtime_config_service_at(health->runtime, (from + i) % count);
-        if (!observer_is_on_way(health->observer, service->name))
+        if (!observer_egress_may_probe(health->observer, service->name))
             continue;
         uint64_t asked_ms = health_slot_asked_ms(service->health_state);
         if (chosen == NULL || asked_ms > *ret_asked_ms) {
@@ -218,10 +218,11 @@ static bool hook_path(void *owner, struct observer_service *ret_path)
 {
     const struct health *health = owner;
 
-    if (health->runtime == NULL || !runtime_config_path_rules(health->runtime)->is_enabled)
+    if (health->runtime == NULL ||
+        !runtime_config_egress_rules(health->runtime)->is_enabled)
         return false;
     *ret_path =
-        (struct observer_service){.rules = runtime_config_path_rules(health->runtime),
+        (struct observer_service){.rules = runtime_config_egress_rules(health->runtime),
                                   .check = OBSERVER_CHECK_CONNECT};
     return true;
 }
@@ -385,7 +386,7 @@ static void hook_probe(void *owner, void *tag, const struct observer_probe *prob
     uint64_t asked_ms;
     const struct target_service *cut =
         egress_breaker_is_key(handle->name) ? choose_cut(health, &asked_ms) : NULL;
-    if (cut != NULL && !observer_lends_calls(health->observer, cut->name)) {
+    if (cut != NULL && !observer_egress_may_use_request(health->observer, cut->name)) {
         begin_check(handle);
         return;
     }
@@ -445,7 +446,7 @@ static enum failure_kind kind_of(enum health_state_outcome outcome)
                                                   : FAILURE_REQUEST;
 }
 
-static void take_news(void *owner, const struct health_state_news *news)
+static void take_news(void *owner, const struct health_outcomes *news)
 {
     struct health *health = owner;
 
@@ -462,11 +463,11 @@ static void take_news(void *owner, const struct health_state_news *news)
     line->name_at = health->news_text.size;
     line->name_size = news->key.size;
     line->route_size = news->route.size;
-    line->news = (struct observer_news){.good = news->good,
-                                        .bad = news->bad,
-                                        .client = news->client,
-                                        .well = news->well,
-                                        .kind = kind_of(news->outcome)};
+    line->news = (struct observer_outcomes){.good = news->good,
+                                            .bad = news->bad,
+                                            .client = news->client,
+                                            .well = news->well,
+                                            .kind = kind_of(news->outcome)};
     health->news_count +=
         buffer_append_slice(&health->news_text, news->key) &&
         (news->route.size == 0 || buffer_append_slice(&health->news_text, news->route));
@@ -476,7 +477,7 @@ void observer_io_look(struct health *health)
 {
     struct observer_time time = health_time(health);
 
-    health_state_look(health->options.health_state, take_news, health);
+    health_state_collect(health->options.health_state, take_news, health);
     for (size_t i = 0; i < health->news_count; i++) {
         struct news *line = &health->news[i];
         line->news.name =

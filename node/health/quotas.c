@@ -40,7 +40,7 @@ struct quotas {
     uint64_t proposed_version; /* proposed; may still commit while this node leads */
     bool is_wanted, is_assigning;
     struct uv_poll_s wakeup;
-    struct metric_cell *keys, *owned, *turned_away, *asks;
+    struct metric_cell *keys, *owned, *rejected, *asks;
 };
 
 static void on_wakeup(uv_poll_t *poll, int status, int events)
@@ -93,7 +93,7 @@ bool quotas_open(struct health *health)
     quotas->asks = metrics_counter(health->options.metrics, "gw_shared_rate_asks_total",
                                    "Requests to the owners of strict limits.",
                                    (struct slice){NULL, 0}, -1);
-    quotas->turned_away =
+    quotas->rejected =
         metrics_counter(health->options.metrics, "gw_shared_rate_overflows_total",
                         "Grant requests that an owner had no capacity to track.",
                         (struct slice){NULL, 0}, -1);
@@ -163,7 +163,8 @@ static void set_parts(struct health *health, const struct quota_node *nodes, uin
 {
     struct quotas *quotas = health->quotas;
     struct quota_table *table = &quotas->shared_counters->quotas;
-    const struct quota_seat *seat = quota_seat_of(&quotas->record, health->options.node);
+    const struct quota_member *seat =
+        quota_member_of(&quotas->record, health->options.node);
     uint32_t floor = seat == NULL ? 0 : seat->shared.used;
     uint32_t regional = seat == NULL ? 0 : seat->regional.used;
     uint64_t region = 0;
@@ -232,14 +233,14 @@ void quotas_read(struct health *health, struct txn *txn)
 
 /* ---- calls ---- */
 
-static struct health_call *call_new(struct health *health, enum member_call_type type,
+static struct health_call *call_new(struct health *health, enum member_request_type type,
                                     int what, uint64_t to)
 {
     struct health_call *call = calloc(1, sizeof *call);
 
     if (call == NULL)
         return NULL;
-    member_call_init(&call->member, type, &health->mailbox);
+    member_request_init(&call->member, type, &health->mailbox);
     call->type = what;
     call->member.to = to;
     call->member.timeout_ms = TIMEOUT_MS;
@@ -266,7 +267,7 @@ static void confirm(struct health *health, uint64_t node, uint64_t version,
         call->forwarded = forwarded;
         post(health, call);
     } else if (forwarded != NULL) {
-        report_answer(health, forwarded, (struct slice){NULL, 0});
+        report_respond(health, forwarded, (struct slice){NULL, 0});
     }
 }
 
@@ -313,7 +314,7 @@ static void confirmed(struct health *health, struct health_call *call)
     }
     buffer_init(&reply, 64);
     quota_confirmed_pack(&reply, quotas->record.version, ranges, checkpoint);
-    report_answer(health, call->forwarded, buffer_slice(&reply));
+    report_respond(health, call->forwarded, buffer_slice(&reply));
     call->forwarded = NULL;
     buffer_deinit(&reply);
 }
@@ -355,7 +356,7 @@ static void take_grants(struct health *health, const struct quota_grant *grants,
     for (uint32_t i = 0; i < count; i++)
         quota_client_granted(quotas->asker, &grants[i], asked_ms, time_boot_ms());
     if (count > 0 && atomic_load(&quotas->shared_counters->quota_waiting) > 0)
-        shared_zone_call(&quotas->shared_counters->shared_zone, NULL);
+        shared_zone_wake(&quotas->shared_counters->shared_zone, NULL);
 }
 
 static void plead(struct health *health, const struct quota_lease_request *lease_request)
@@ -363,15 +364,16 @@ static void plead(struct health *health, const struct quota_lease_request *lease
     struct quotas *quotas = health->quotas;
 
     if (lease_request->node == health->options.node) {
-        quota_client_pleaded(quotas->asker, &lease_request->ask, time_boot_ms());
+        quota_client_lend_floor(quotas->asker, &lease_request->ask, time_boot_ms());
         return;
     }
     struct health_call *call =
         quotas->calls_out >= CALLS_MAX
             ? NULL
-            : call_new(health, MEMBER_FORWARD, CALL_PLEAS, lease_request->node);
+            : call_new(health, MEMBER_FORWARD, CALL_FLOOR_REQUESTS, lease_request->node);
     if (call != NULL) {
-        quota_asks_pack(&call->member.payload, QUOTA_PLEAS, &lease_request->ask, 1);
+        quota_asks_pack(&call->member.payload, QUOTA_FLOOR_REQUESTS, &lease_request->ask,
+                        1);
         post(health, call);
     }
 }
@@ -380,7 +382,7 @@ static uint32_t grant(struct health *health, const struct quota_ask *asks, uint3
                       struct quota_grant *grants)
 {
     struct quotas *quotas = health->quotas;
-    struct quota_lease_request pleas[QUOTA_NODES];
+    struct quota_lease_request floor_requests[QUOTA_NODES];
     uint64_t now_ms = time_boot_ms();
     uint32_t granted = 0;
 
@@ -388,10 +390,10 @@ static uint32_t grant(struct health *health, const struct quota_ask *asks, uint3
         if (!quota_owner_ask(quotas->owner, &asks[i], now_ms, &grants[granted]))
             continue;
         granted++;
-        uint32_t lease_request_count =
-            quota_owner_pleas(quotas->owner, asks[i].key, now_ms, pleas, QUOTA_NODES);
+        uint32_t lease_request_count = quota_owner_floor_requests(
+            quotas->owner, asks[i].key, now_ms, floor_requests, QUOTA_NODES);
         for (uint32_t k = 0; k < lease_request_count; k++)
-            plead(health, &pleas[k]);
+            plead(health, &floor_requests[k]);
     }
     return granted;
 }
@@ -492,7 +494,7 @@ static void assign_ranges(struct health *health)
         return;
     }
     if (call != NULL)
-        member_call_deinit(&call->member);
+        member_request_deinit(&call->member);
     free(call);
     quota_lead_settled(&quotas->lead);
 }
@@ -532,8 +534,8 @@ void quotas_turn(struct health *health)
                                  quotas->shared_counters->tokens.active_count);
     metric_set(quotas->owned,
                quota_owner_count(quotas->owner) + token_owner_count(usage->tokens));
-    metric_set(quotas->turned_away, quota_owner_turned_away(quotas->owner) +
-                                        token_owner_overflows(usage->tokens));
+    metric_set(quotas->rejected, quota_owner_turned_away(quotas->owner) +
+                                     token_owner_overflows(usage->tokens));
 }
 
 void quotas_heard(struct health *health, struct member_forwarded *forwarded)
@@ -552,7 +554,7 @@ void quotas_heard(struct health *health, struct member_forwarded *forwarded)
     if (quotas == NULL || health->is_closing ||
         !quota_message_unpack(buffer_slice(&forwarded->payload), forwarded->from, &type,
                               &version, asks, &count)) {
-        report_answer(health, forwarded, (struct slice){NULL, 0});
+        report_respond(health, forwarded, (struct slice){NULL, 0});
         return;
     }
     if (type == QUOTA_STANDING) {
@@ -562,9 +564,9 @@ void quotas_heard(struct health *health, struct member_forwarded *forwarded)
     buffer_init(&reply, 0);
     if (type == QUOTA_ASKS)
         quota_grants_pack(&reply, grants, grant(health, asks, count, grants));
-    for (uint32_t i = 0; type == QUOTA_PLEAS && i < count; i++)
-        quota_client_pleaded(quotas->asker, &asks[i], time_boot_ms());
-    report_answer(health, forwarded, buffer_slice(&reply));
+    for (uint32_t i = 0; type == QUOTA_FLOOR_REQUESTS && i < count; i++)
+        quota_client_lend_floor(quotas->asker, &asks[i], time_boot_ms());
+    report_respond(health, forwarded, buffer_slice(&reply));
     buffer_deinit(&reply);
 }
 

@@ -21,7 +21,7 @@ static void post(struct health *health, int type, uint64_t to,
 
     if (call == NULL)
         return;
-    member_call_init(&call->member, MEMBER_FORWARD, &health->mailbox);
+    member_request_init(&call->member, MEMBER_FORWARD, &health->mailbox);
     call->type = type;
     call->member.to = to;
     call->member.timeout_ms = TIMEOUT_MS;
@@ -44,11 +44,11 @@ void report_ask(struct health *health, uint64_t node, struct slice key)
 /* The leader's response holds its log time, which is slightly old on arrival. */
 static bool take_log_time(struct health *health, struct slice reply)
 {
-    struct wire wire;
+    struct unpack_reader reader;
     uint64_t log_ms, now_ms = time_monotonic_ms();
 
-    wire_init(&wire, reply);
-    if (reply.size == 0 || !wire_read_u64(&wire, &log_ms))
+    unpack_reader_init(&reader, reply);
+    if (reply.size == 0 || !unpack_read_u64(&reader, &log_ms))
         return false;
     uint64_t guess_ms = health->log_ms + now_ms - health->log_at_ms;
     if (log_ms > guess_ms + 1000) /* the votes sent so far looked older than they were */
@@ -67,12 +67,12 @@ void report_returned(struct health *health, struct health_call *call)
         health->again_ms = time_monotonic_ms() + AGAIN_MS;
 }
 
-void report_answer(struct health *health, struct member_forwarded *forwarded,
-                   struct slice reply)
+void report_respond(struct health *health, struct member_forwarded *forwarded,
+                    struct slice reply)
 {
     pthread_mutex_lock(&health->member_lock);
     if (health->member != NULL && forwarded->life == health->life) {
-        member_answer(health->member, forwarded, reply);
+        member_reply(health->member, forwarded, reply);
         forwarded = NULL;
     }
     pthread_mutex_unlock(&health->member_lock);
@@ -89,7 +89,7 @@ static void answer(struct health *health, struct member_forwarded *forwarded)
     buffer_init(&reply, 16);
     if (health->is_leading)
         pack_u64(&reply, health_time(health).log_ms);
-    report_answer(health, forwarded, buffer_slice(&reply));
+    report_respond(health, forwarded, buffer_slice(&reply));
     buffer_deinit(&reply);
 }
 
@@ -105,7 +105,7 @@ void report_heard(struct health *health, struct member_forwarded *forwarded)
         if (items[i].type == MESSAGE_ASK && health->observer != NULL)
             observer_asked(health->observer, items[i].key, &time);
         else if (items[i].type != MESSAGE_ASK && health->led_term != 0)
-            arbiter_hear(health->arbiter, &items[i], time.log_ms);
+            arbiter_receive(health->arbiter, &items[i], time.log_ms);
     }
     answer(health, forwarded);
 }
@@ -123,12 +123,12 @@ void report_turn(struct health *health)
         return; /* elected, and not ready yet */
     if (health->again_ms != 0 && time.now_ms >= health->again_ms) {
         health->again_ms = 0;
-        observer_tell_again(health->observer);
+        observer_report_again(health->observer);
     }
     while (health->calls_out < CALLS_MAX &&
            (count = observer_batch(health->observer, items, &time)) > 0) {
         for (size_t i = 0; is_here && i < count; i++)
-            arbiter_hear(health->arbiter, &items[i], time.log_ms);
+            arbiter_receive(health->arbiter, &items[i], time.log_ms);
         if (!is_here)
             post(health, CALL_TELL, 0, items, count);
     }

@@ -77,7 +77,7 @@ static void begin_waiting(struct scheduler *scheduler);
 static void record_result(struct schedule *schedule, bool is_well)
 {
     struct health *health = schedule->scheduler->health;
-    const struct target_watch *watch = schedule->service->watch;
+    const struct target_health_settings *watch = schedule->service->watch;
     struct observer_time time = health_time(health);
 
     interval_streak_add(&schedule->streak, is_well, watch->fall, watch->rise);
@@ -186,7 +186,7 @@ static void on_resume(struct wheel_timer *timer, uint64_t now_ms)
 static bool is_ours(const struct schedule *schedule)
 {
     const struct health *health = schedule->scheduler->health;
-    const struct target_watch *watch = schedule->service->watch;
+    const struct target_health_settings *watch = schedule->service->watch;
 
     return health->leader == 0 || !watch->rules.is_shared ||
            cluster_view_is_prober(health, schedule->endpoint->key, watch->probers);

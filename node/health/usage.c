@@ -23,7 +23,7 @@ struct usage_call *usage_call_new(struct usage *usage, int type, uint64_t to,
 
     if (call == NULL)
         return NULL;
-    member_call_init(&call->call.member, MEMBER_FORWARD, &usage->health->mailbox);
+    member_request_init(&call->call.member, MEMBER_FORWARD, &usage->health->mailbox);
     call->call.type = type;
     call->call.member.to = to;
     call->call.member.timeout_ms = TIMEOUT_MS;
@@ -125,7 +125,7 @@ bool usage_heard(struct usage *usage, struct member_forwarded *forwarded)
     } else if (slice_starts_with(payload, USAGE_REPORT_PREFIX)) {
         buffer_init(&answer, 64);
         usage_sync_heard(usage->sync, forwarded->from, payload, usage_now(), &answer);
-        report_answer(usage->health, forwarded, buffer_slice(&answer));
+        report_respond(usage->health, forwarded, buffer_slice(&answer));
         buffer_deinit(&answer);
     } else {
         return false;

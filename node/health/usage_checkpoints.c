@@ -209,7 +209,7 @@ void checkpoints_heard(struct usage *usage, struct member_forwarded *forwarded)
 
     if (usage->cluster.format < USAGE_FORMAT || usage_body_node(body) != forwarded->from ||
         !propose(usage, body, forwarded))
-        report_answer(usage->health, forwarded, SLICE(""));
+        report_respond(usage->health, forwarded, SLICE(""));
 }
 
 static void acknowledge(struct usage *usage)
@@ -228,11 +228,11 @@ static void acknowledge(struct usage *usage)
 /* The leader responds with one byte once the entry is applied. */
 void checkpoints_returned(struct usage *usage, struct usage_call *call)
 {
-    const struct member_call *member = &call->call.member;
+    const struct member_request *member = &call->call.member;
 
     if (call->call.forwarded != NULL) {
-        report_answer(usage->health, call->call.forwarded,
-                      member->result == GW_OK ? SLICE("y") : SLICE(""));
+        report_respond(usage->health, call->call.forwarded,
+                       member->result == GW_OK ? SLICE("y") : SLICE(""));
         call->call.forwarded = NULL;
         return;
     }

@@ -64,7 +64,7 @@ bool tokens_open(struct usage *usage)
 static void wake(struct usage *usage)
 {
     token_stock_wake(&usage->shared_counters->tokens);
-    shared_zone_call(&usage->shared_counters->shared_zone, NULL);
+    shared_zone_wake(&usage->shared_counters->shared_zone, NULL);
 }
 
 void tokens_close(struct usage *usage)
@@ -152,7 +152,7 @@ void tokens_heard(struct usage *usage, struct member_forwarded *forwarded)
             grants[i] = grant_one(usage, &asks[i]);
         token_grants_pack(&answer, grants, count);
     }
-    report_answer(usage->health, forwarded, buffer_slice(&answer));
+    report_respond(usage->health, forwarded, buffer_slice(&answer));
     buffer_deinit(&answer);
     checkpoints_turn(usage);
 }
@@ -252,7 +252,7 @@ static void probe_owners(struct usage *usage)
 
     for (unsigned i = 0; i < USAGE_NODES; i++) {
         struct usage_owner *state = &usage->owners[i];
-        if (state->is_down && quota_seat_of(usage->cluster.record, state->node) == NULL)
+        if (state->is_down && quota_member_of(usage->cluster.record, state->node) == NULL)
             state->is_down = false;
         if (state->is_down && !state->is_probed && usage_clock_ns() >= state->probe_ns)
             state->is_probed = post(usage, state->node, &empty);
@@ -287,7 +287,7 @@ void tokens_turn(struct usage *usage)
 
 void tokens_returned(struct usage *usage, struct usage_call *call)
 {
-    const struct member_call *member = &call->call.member;
+    const struct member_request *member = &call->call.member;
     struct usage_owner *state = state_of(usage, member->to);
     struct token_grant grants[TOKEN_ITEMS];
 

@@ -54,10 +54,11 @@ static void note(struct health_state *health_state, uint64_t key, uint64_t now_m
 
 void extra_trial_note_failure(struct health_state *health_state,
                               const struct health_slot *breaker, uint64_t class,
-                              const struct health_state_call *call)
+                              const struct health_request *request)
 {
-    note(health_state, key_of(breaker, EXTRA_TRIAL_NEW_CLASS, class), call->now_ms);
-    note(health_state, key_of(breaker, EXTRA_TRIAL_NEW_CLIENT, call->client), call->now_ms);
+    note(health_state, key_of(breaker, EXTRA_TRIAL_NEW_CLASS, class), request->now_ms);
+    note(health_state, key_of(breaker, EXTRA_TRIAL_NEW_CLIENT, request->client),
+         request->now_ms);
 }
 
 /* The generic cell rate algorithm. */
@@ -75,25 +76,25 @@ static bool take(struct health_slot *breaker, enum extra_trial_kind kind,
 
 static bool is_chosen(const struct health_state *health_state, struct health_slot *breaker,
                       uint64_t class_key, uint32_t in_flight,
-                      const struct health_state_call *call)
+                      const struct health_request *request)
 {
-    const uint64_t client_key = key_of(breaker, EXTRA_TRIAL_NEW_CLIENT, call->client);
+    const uint64_t client_key = key_of(breaker, EXTRA_TRIAL_NEW_CLIENT, request->client);
 
-    if (!has_failed(health_state, class_key, CLASS_MEMORY_MS, call->now_ms) &&
-        take(breaker, EXTRA_TRIAL_NEW_CLASS, in_flight, call->now_ms))
+    if (!has_failed(health_state, class_key, CLASS_MEMORY_MS, request->now_ms) &&
+        take(breaker, EXTRA_TRIAL_NEW_CLASS, in_flight, request->now_ms))
         return true;
-    if (!has_failed(health_state, client_key, CLIENT_MEMORY_MS, call->now_ms) &&
-        take(breaker, EXTRA_TRIAL_NEW_CLIENT, in_flight, call->now_ms))
+    if (!has_failed(health_state, client_key, CLIENT_MEMORY_MS, request->now_ms) &&
+        take(breaker, EXTRA_TRIAL_NEW_CLIENT, in_flight, request->now_ms))
         return true;
     if (in_flight < limits[EXTRA_TRIAL_SAMPLE].class_in_flight &&
-        rng_below(call->rng, SAMPLE_ONE_IN) == 0)
+        rng_below(request->rng, SAMPLE_ONE_IN) == 0)
         return true;
-    return take(breaker, EXTRA_TRIAL_SAMPLE, in_flight, call->now_ms);
+    return take(breaker, EXTRA_TRIAL_SAMPLE, in_flight, request->now_ms);
 }
 
 bool extra_trial_begin(struct extra_trial *trial, struct health_state *health_state,
                        struct health_slot *breaker, uint64_t class,
-                       const struct health_state_call *call)
+                       const struct health_request *request)
 {
     if (!health_slot_allows_extra_trials(breaker))
         return false;
@@ -104,7 +105,7 @@ bool extra_trial_begin(struct extra_trial *trial, struct health_state *health_st
         &health_state->class_in_flight[class_key % CLASS_CELLS];
 
     if (atomic_load(&breaker->extra_in_flight) >= IN_FLIGHT_MAX ||
-        !is_chosen(health_state, breaker, class_key, atomic_load(class_in_flight), call))
+        !is_chosen(health_state, breaker, class_key, atomic_load(class_in_flight), request))
         return false;
     atomic_fetch_add(&breaker->extra_in_flight, 1);
     atomic_fetch_add(class_in_flight, 1);

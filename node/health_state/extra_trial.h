@@ -24,12 +24,12 @@ struct extra_trial {
  * a hash of its method and path. If so, extra_trial_end() must follow. */
 bool extra_trial_begin(struct extra_trial *trial, struct health_state *health_state,
                        struct health_slot *breaker, uint64_t class,
-                       const struct health_state_call *call);
+                       const struct health_request *request);
 /* Does nothing if the request is not an extra trial. */
 void extra_trial_end(struct extra_trial *trial);
 /* Records a failed request for the slot of a Service or a route. */
 void extra_trial_note_failure(struct health_state *health_state,
                               const struct health_slot *breaker, uint64_t class,
-                              const struct health_state_call *call);
+                              const struct health_request *request);
 
 #endif

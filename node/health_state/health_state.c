@@ -25,7 +25,7 @@ struct health_state *health_state_new(void)
         return NULL;
     pthread_mutex_init(&health_state->lock, NULL);
     table_init(&health_state->slots);
-    alarm_open(health_state);
+    health_wakeup_open(health_state);
     return health_state;
 }
 
@@ -41,7 +41,7 @@ void health_state_free(struct health_state *health_state)
     for (unsigned i = 0; i < health_state->region_count; i++)
         free((void *)(uintptr_t)health_state->regions[i].data);
     outcomes_free(health_state);
-    alarm_close(health_state);
+    health_wakeup_close(health_state);
     table_deinit(&health_state->slots);
     pthread_mutex_destroy(&health_state->lock);
     free(health_state);
@@ -223,7 +223,7 @@ static void store(_Atomic uint64_t *to, uint64_t value)
     atomic_store_explicit(to, value, memory_order_relaxed);
 }
 
-void health_state_say_regions(struct health_state *health_state, uint64_t avoided,
+void health_state_set_regions(struct health_state *health_state, uint64_t avoided,
                               uint32_t excess)
 {
     store(&health_state->avoided, avoided);
@@ -240,7 +240,7 @@ uint32_t health_state_excess(const struct health_state *health_state)
     return (uint32_t)load(&health_state->excess);
 }
 
-void health_slot_say(struct health_slot *slot, const struct health_slot_word *word)
+void health_slot_publish(struct health_slot *slot, const struct health_decision *word)
 {
     uint32_t share = word->share > HEALTH_STATE_ALL ? HEALTH_STATE_ALL : word->share;
 
@@ -259,7 +259,7 @@ void health_slot_say(struct health_slot *slot, const struct health_slot_word *wo
                           memory_order_relaxed);
 }
 
-void health_slot_say_remote(struct health_slot *slot, unsigned region, bool is_well)
+void health_slot_publish_remote(struct health_slot *slot, unsigned region, bool is_well)
 {
     const uint64_t bit = region < HEALTH_STATE_REGIONS ? UINT64_C(1) << region : 0;
 
@@ -277,10 +277,10 @@ bool health_slot_is_well_in(const struct health_slot *slot, unsigned region)
 
 void health_slot_set(struct health_slot *slot, enum health_status state)
 {
-    const struct health_slot_word word = {
+    const struct health_decision word = {
         .share = state == HEALTH_STATE_DOWN ? 0 : HEALTH_STATE_ALL,
         .is_draining = state == HEALTH_STATE_DRAINING};
-    health_slot_say(slot, &word);
+    health_slot_publish(slot, &word);
 }
 
 static uint32_t word_of(const struct health_slot *slot)
@@ -319,7 +319,7 @@ bool health_slot_allows_extra_trials(const struct health_slot *slot)
     return (word_of(slot) & WORD_EXTRA) != 0;
 }
 
-bool health_slot_is_calm(const struct health_slot *slot)
+bool health_slot_is_unrestricted(const struct health_slot *slot)
 {
     return word_of(slot) == HEALTH_STATE_ALL &&
            atomic_load_explicit(&slot->restricted_routes, memory_order_relaxed) == 0 &&
@@ -328,7 +328,7 @@ bool health_slot_is_calm(const struct health_slot *slot)
 
 /* ---- admission ---- */
 
-bool health_slot_admit(struct health_slot *slot, const struct health_state_call *call,
+bool health_slot_admit(struct health_slot *slot, const struct health_request *request,
                        uint64_t *ret_trial)
 {
     uint32_t share = health_slot_share(slot);
@@ -336,10 +336,11 @@ bool health_slot_admit(struct health_slot *slot, const struct health_state_call 
     *ret_trial = 0;
     if (share == HEALTH_STATE_ALL)
         return true;
-    if (call->now_ms >= load(&slot->asked_ms) + ASKED_STEP_MS)
-        store(&slot->asked_ms, call->now_ms);
-    *ret_trial = health_slot_try(slot, call);
-    return *ret_trial != 0 || (share > 0 && rng_below(call->rng, HEALTH_STATE_ALL) < share);
+    if (request->now_ms >= load(&slot->asked_ms) + ASKED_STEP_MS)
+        store(&slot->asked_ms, request->now_ms);
+    *ret_trial = health_slot_try(slot, request);
+    return *ret_trial != 0 ||
+           (share > 0 && rng_below(request->rng, HEALTH_STATE_ALL) < share);
 }
 
 uint64_t health_slot_asked_ms(const struct health_slot *slot)

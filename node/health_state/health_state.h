@@ -59,7 +59,7 @@ uint64_t health_state_region_bit(struct health_state *health_state, struct slice
 
 /* `avoided`: bits of other regions that take no traffic. `excess`: the share of this
  * region's requests that exceeds its capacity as a result, in 1/10,000. */
-void health_state_say_regions(struct health_state *health_state, uint64_t avoided,
+void health_state_set_regions(struct health_state *health_state, uint64_t avoided,
                               uint32_t excess);
 uint64_t health_state_avoided(const struct health_state *health_state);
 uint32_t health_state_excess(const struct health_state *health_state);
@@ -74,11 +74,11 @@ enum health_state_by {
     HEALTH_STATE_BY_COUNT
 };
 
-struct health_slot_word {
+struct health_decision {
     uint32_t share;           /* of requests admitted, in 1/10,000 */
     bool is_draining;         /* the endpoint takes no new requests, whatever `share` is */
     bool is_panic;            /* a service has too few endpoints left: see Service.panic */
-    bool allows_extra_trials; /* see struct observer_word */
+    bool allows_extra_trials; /* see struct observer_decision */
     enum health_state_by by;
     uint64_t verdict; /* index of its log entry; 0: none */
     uint64_t next_ms; /* the earliest time at which it may change; 0: unknown */
@@ -87,12 +87,12 @@ struct health_slot_word {
 
 /* Publishes a decision. The first four fields change atomically. A concurrent reader may
  * see old values of the others. */
-void health_slot_say(struct health_slot *slot, const struct health_slot_word *word);
+void health_slot_publish(struct health_slot *slot, const struct health_decision *word);
 /* Shorthand for up, down or draining, without a verdict. */
 void health_slot_set(struct health_slot *slot, enum health_status state);
 
 /* Sets whether a Service's breaker is closed in another region, given by its number. */
-void health_slot_say_remote(struct health_slot *slot, unsigned region, bool is_well);
+void health_slot_publish_remote(struct health_slot *slot, unsigned region, bool is_well);
 
 /* A single request that is admitted although the slot admits none or few. */
 struct health_state_trial {
@@ -127,8 +127,8 @@ uint64_t health_slot_asked_ms(const struct health_slot *slot);
 
 /* Outcomes of requests to one slot: `good` successes followed by `bad` failures of one
  * client. They are ordered within a worker, but workers are read one after another, so
- * evaluate them only after health_state_look returns. */
-struct health_state_news {
+ * evaluate them only after health_state_collect returns. */
+struct health_outcomes {
     struct health_slot *slot;
     struct slice key; /* borrowed during the callback */
     uint32_t good, bad;
@@ -139,12 +139,12 @@ struct health_state_news {
     /* Of an endpoint's failure: the key of the request's route, borrowed; or empty. */
     struct slice route;
 };
-typedef void (*health_state_news_fn)(void *owner, const struct health_state_news *news);
+typedef void (*health_outcomes_fn)(void *owner, const struct health_outcomes *news);
 /* Collects all outcomes recorded since the last call. One thread at a time. `tell` runs
  * under the lock, so it must not call the functions that take it (ref, find, unref, count).
  * Without outcomes it costs one load per worker and 256 slots. */
-void health_state_look(struct health_state *health_state, health_state_news_fn tell,
-                       void *owner);
+void health_state_collect(struct health_state *health_state, health_outcomes_fn tell,
+                          void *owner);
 /* The failures so far whose client was dropped because a ring was full. */
 uint64_t health_state_lost(struct health_state *health_state);
 
@@ -172,23 +172,23 @@ bool health_slot_allows_extra_trials(const struct health_slot *slot);
 bool health_slot_is_well_in(const struct health_slot *slot, unsigned region);
 /* For a Service: whether workers can skip all checks. All requests are admitted, there is
  * no panic, no route is restricted, and no endpoint offers a trial. */
-bool health_slot_is_calm(const struct health_slot *slot);
+bool health_slot_is_unrestricted(const struct health_slot *slot);
 /* For a service: whether one of its endpoints has a trial to offer. */
 bool health_slot_has_trials(const struct health_slot *service);
 
 /* The request to admit. `client` is a hash of its credential, or else of its network (/24
  * or /56), and is never 0. */
-struct health_state_call {
+struct health_request {
     uint64_t client;
     uint64_t now_ms;
     struct rng *rng;
 };
 /* Whether the request is admitted. If it is a trial, *ret_trial is the number to record its
  * outcome with, else 0. A rejection updates health_slot_asked_ms. */
-bool health_slot_admit(struct health_slot *slot, const struct health_state_call *call,
+bool health_slot_admit(struct health_slot *slot, const struct health_request *request,
                        uint64_t *ret_trial);
 /* Takes the trial that is on offer; 0: none for this client. */
-uint64_t health_slot_try(struct health_slot *slot, const struct health_state_call *call);
+uint64_t health_slot_try(struct health_slot *slot, const struct health_request *request);
 
 /* Records an attempt's outcome in its endpoint's slot, from which the health thread derives
  * the Service's. `shard` may be NULL. */

@@ -87,10 +87,10 @@ static inline struct health_slot *slot_at(const struct health_state *health_stat
     return &health_state->chunks[index / CHUNK_SLOTS][index % CHUNK_SLOTS];
 }
 
-void alarm_open(struct health_state *health_state);
-void alarm_close(struct health_state *health_state);
+void health_wakeup_open(struct health_state *health_state);
+void health_wakeup_close(struct health_state *health_state);
 /* Workers call this when a request has failed. */
-void alarm_ring(struct health_state *health_state);
+void health_wakeup_signal(struct health_state *health_state);
 
 /* outcomes.c, under the lock: discards the outcomes of a reused slot's previous key. */
 void outcomes_forget(struct health_state *health_state, uint32_t index);

@@ -131,7 +131,7 @@ static void record_outcome(struct health_state_shard *shard, const struct health
             .client = client,
             .at_ms = now_ms};
         if (note_failure(shard, &failure)) {
-            alarm_ring(shard->health_state);
+            health_wakeup_signal(shard->health_state);
             return;
         }
         add_one(&tally->lost);
@@ -181,7 +181,7 @@ void outcomes_forget(struct health_state *health_state, uint32_t index)
 
 struct look {
     struct health_state *health_state;
-    health_state_news_fn tell;
+    health_outcomes_fn tell;
     void *owner;
 };
 
@@ -217,7 +217,7 @@ static void look_at_failures(const struct look *look, struct health_state_shard 
         unsigned place = failure->slot % CHUNK_SLOTS;
         if (slot->refs == 0 || slot->life != failure->life)
             continue;
-        const struct health_state_news news = {
+        const struct health_outcomes news = {
             .slot = slot,
             .key = slot->key,
             .good = take_good(&page->seen[place].good, failure->good),
@@ -246,7 +246,7 @@ static void look_at_page(const struct look *look, struct page *page, unsigned ch
         if (lost == page->seen[i].lost &&
             atomic_load_explicit(&tally->good, memory_order_relaxed) == page->seen[i].good)
             continue; /* spares a cache miss on the slot */
-        struct health_state_news news = {
+        struct health_outcomes news = {
             .slot = slot,
             .key = slot->key,
             .good = take_good(&page->seen[i].good,
@@ -260,8 +260,8 @@ static void look_at_page(const struct look *look, struct page *page, unsigned ch
     }
 }
 
-void health_state_look(struct health_state *health_state, health_state_news_fn tell,
-                       void *owner)
+void health_state_collect(struct health_state *health_state, health_outcomes_fn tell,
+                          void *owner)
 {
     const struct look look = {health_state, tell, owner};
 

@@ -57,14 +57,15 @@ bool health_slot_has_trials(const struct health_slot *service)
     return atomic_load_explicit(&service->trials, memory_order_relaxed) != 0;
 }
 
-uint64_t health_slot_try(struct health_slot *slot, const struct health_state_call *call)
+uint64_t health_slot_try(struct health_slot *slot, const struct health_request *request)
 {
     uint64_t trial = atomic_load_explicit(&slot->trial, memory_order_acquire);
     uint64_t number = trial >> PHASE_BITS;
 
     if (trial != trial_word(number, PHASE_OFFERED) ||
-        call->client == atomic_load_explicit(&slot->barred, memory_order_relaxed) ||
-        call->now_ms >= atomic_load_explicit(&slot->trial_until_ms, memory_order_relaxed) ||
+        request->client == atomic_load_explicit(&slot->barred, memory_order_relaxed) ||
+        request->now_ms >=
+            atomic_load_explicit(&slot->trial_until_ms, memory_order_relaxed) ||
         !advance(slot, number, PHASE_OFFERED, PHASE_TAKEN))
         return 0;
     count_offers(slot, UINT32_MAX);

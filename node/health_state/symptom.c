@@ -26,7 +26,7 @@ void symptom_record_check(struct health_slot *endpoint, enum symptom symptom,
     STORE(endpoint->failed_checks, add_capped(LOAD(endpoint->failed_checks), 1));
 }
 
-void symptom_record_requests(const struct health_state_news *news, uint64_t now_ms)
+void symptom_record_requests(const struct health_outcomes *news, uint64_t now_ms)
 {
     struct health_slot *endpoint = news->slot;
     const bool is_unreachable = news->bad > 0 && news->outcome == HEALTH_STATE_UNREACHABLE;

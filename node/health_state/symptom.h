@@ -34,7 +34,7 @@ struct symptom_rules {
 void symptom_record_check(struct health_slot *endpoint, enum symptom symptom,
                           uint64_t now_ms);
 /* Records the outcomes of requests. News of other slots than endpoints is ignored. */
-void symptom_record_requests(const struct health_state_news *news, uint64_t now_ms);
+void symptom_record_requests(const struct health_outcomes *news, uint64_t now_ms);
 /* A probe of another node has found an endpoint or a Service working again. Failures of it
  * before now no longer count. */
 void symptom_record_recovery(struct health_slot *slot, uint64_t now_ms);

@@ -8,12 +8,12 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
-void alarm_open(struct health_state *health_state)
+void health_wakeup_open(struct health_state *health_state)
 {
     health_state->alarm_fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
 }
 
-void alarm_close(struct health_state *health_state)
+void health_wakeup_close(struct health_state *health_state)
 {
     if (health_state->alarm_fd >= 0)
         close(health_state->alarm_fd);
@@ -29,7 +29,7 @@ void health_state_wakeup_arm(struct health_state *health_state)
     atomic_store_explicit(&health_state->is_alarm_armed, true, memory_order_release);
 }
 
-void alarm_ring(struct health_state *health_state)
+void health_wakeup_signal(struct health_state *health_state)
 {
     const uint64_t one = 1;
 

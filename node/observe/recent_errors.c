@@ -18,7 +18,7 @@ struct recent_errors {
     pthread_mutex_t lock;
     uint64_t written; /* bytes, including those skipped at the ring's end */
     uint64_t count;   /* responses ever recorded */
-    struct record records[RECENT_ERRORS_ANSWERS];
+    struct record records[RECENT_ERRORS_MAX];
     char bytes[RECENT_ERRORS_BYTES];
 };
 
@@ -52,7 +52,7 @@ void recent_errors_put(struct recent_errors *errors, struct slice request_id,
     char *out = errors->bytes + errors->written % RECENT_ERRORS_BYTES;
     memcpy(out, request_id.data, request_id.size);
     memcpy(out + request_id.size, about.data, about.size);
-    errors->records[errors->count++ % RECENT_ERRORS_ANSWERS] =
+    errors->records[errors->count++ % RECENT_ERRORS_MAX] =
         (struct record){.id = hash_stable(request_id),
                         .begin = errors->written,
                         .id_size = (uint32_t)request_id.size,
@@ -80,9 +80,9 @@ bool recent_errors_find(struct recent_errors *errors, struct slice request_id,
     bool is_found = false;
 
     pthread_mutex_lock(&errors->lock);
-    for (uint64_t i = errors->count, tries = RECENT_ERRORS_ANSWERS;
+    for (uint64_t i = errors->count, tries = RECENT_ERRORS_MAX;
          i > 0 && tries > 0 && !is_found; i--, tries--) {
-        const struct record *record = &errors->records[(i - 1) % RECENT_ERRORS_ANSWERS];
+        const struct record *record = &errors->records[(i - 1) % RECENT_ERRORS_MAX];
         if (record->begin + RECENT_ERRORS_BYTES < errors->written)
             break; /* overwritten, and so are all before it */
         is_found = record->id == id && append_if(errors, record, request_id, out);

@@ -1,7 +1,7 @@
 /* The node's recent 4xx and 5xx responses, so that a request ID is enough to find the cause
  * of an error.
  *
- * It keeps the newest RECENT_ERRORS_ANSWERS records, or as many as fit in
+ * It keeps the newest RECENT_ERRORS_MAX records, or as many as fit in
  * RECENT_ERRORS_BYTES. Only pages that were written to use memory. Any thread. The lock is
  * held for one copy, and only failed requests take it. */
 #ifndef GW_NODE_OBSERVE_RECENT_ERRORS_H
@@ -9,8 +9,8 @@
 
 #include "base/buffer.h"
 
-#define RECENT_ERRORS_ANSWERS 10000u
-#define RECENT_ERRORS_BYTES   (8u << 20)
+#define RECENT_ERRORS_MAX   10000u
+#define RECENT_ERRORS_BYTES (8u << 20)
 
 struct recent_errors;
 

@@ -166,7 +166,7 @@ bool principal_has_scope(const struct principal *principal, struct slice scope,
     static const struct slice names[] = {{"scope", 5}, {"scp", 3}};
 
     for (size_t i = 0; principal->jwt != NULL && i < 2; i++) {
-        const struct scan_value *value = jwt_claim(principal->jwt, names[i]);
+        const struct json_scan_value *value = jwt_claim(principal->jwt, names[i]);
         if (value != NULL && has_word(jwt_text(value, ' ', arena), scope))
             return true;
     }
@@ -174,7 +174,7 @@ bool principal_has_scope(const struct principal *principal, struct slice scope,
 }
 
 static bool has_scope(const struct authorize_rule_plan *rule,
-                      const struct authorize_call *request)
+                      const struct authorize_request *request)
 {
     for (uint32_t i = 0; i < rule->scopes.count; i++)
         if (principal_has_scope(request->principal, rule->scopes.items[i], request->arena))
@@ -183,14 +183,15 @@ static bool has_scope(const struct authorize_rule_plan *rule,
 }
 
 static bool has_claims(const struct authorize_rule_plan *rule,
-                       const struct authorize_call *request)
+                       const struct authorize_request *request)
 {
     const struct jwt *jwt = request->principal->jwt;
 
     for (uint32_t i = 0; i < rule->claim_count; i++) {
-        const struct scan_value *value =
+        const struct json_scan_value *value =
             jwt == NULL ? NULL : jwt_claim(jwt, rule->claims[i].name);
-        if (value == NULL || !jwt_says(value, rule->claims[i].value, request->arena))
+        if (value == NULL ||
+            !jwt_claim_matches(value, rule->claims[i].value, request->arena))
             return false;
     }
     return true;
@@ -216,7 +217,8 @@ static bool has_method(const struct authorize_rule_plan *rule, struct slice meth
 
 /* Whether the rule matches, apart from its paths and methods. */
 static bool rule_matches(const struct authorize_rule_plan *rule,
-                         const struct authorize_call *request, const struct cidr *address)
+                         const struct authorize_request *request,
+                         const struct cidr *address)
 {
     const struct consumer *known = request->principal->known;
 
@@ -233,8 +235,8 @@ static bool rule_matches(const struct authorize_rule_plan *rule,
  * HEAD, unless an earlier rule allows that GET. A rule that allows GET does not allow HEAD.
  */
 static bool allows_reading(const struct authorize_plan *plan,
-                           const struct authorize_call *request, const struct cidr *address,
-                           const struct reading *reading)
+                           const struct authorize_request *request,
+                           const struct cidr *address, const struct reading *reading)
 {
     bool follows_get = slice_equal_nocase(request->method, SLICE("HEAD"));
 
@@ -278,7 +280,7 @@ enum { SOME_ALLOWED = 1, SOME_DENIED = 2 };
 
 /* Returns the decisions that the readings of the path get. */
 static unsigned decide(const struct authorize_plan *plan,
-                       const struct authorize_call *request)
+                       const struct authorize_request *request)
 {
     const unsigned own = plan->has_paths && !uri_path_is_plain(request->path)
                              ? path_reading_steps(request->path)
@@ -309,13 +311,13 @@ static unsigned decide(const struct authorize_plan *plan,
 }
 
 bool authorize_allows(const struct authorize_plan *plan,
-                      const struct authorize_call *request)
+                      const struct authorize_request *request)
 {
     return decide(plan, request) == SOME_ALLOWED;
 }
 
 bool authorize_is_ambiguous(const struct authorize_plan *plan,
-                            const struct authorize_call *request)
+                            const struct authorize_request *request)
 {
     return path_reading_steps(request->path) != 0 &&
            decide(plan, request) == (SOME_ALLOWED | SOME_DENIED);

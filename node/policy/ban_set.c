@@ -4,10 +4,10 @@
 
 #include <stdlib.h>
 
-struct banned *banned_new(const struct banned *more, const struct cidr *clients,
-                          size_t count)
+struct ban_set *ban_set_new(const struct ban_set *more, const struct cidr *clients,
+                            size_t count)
 {
-    struct banned *banned = calloc(1, sizeof *banned);
+    struct ban_set *banned = calloc(1, sizeof *banned);
     const size_t before = more == NULL ? 0 : more->count;
 
     if (banned == NULL)
@@ -20,29 +20,29 @@ struct banned *banned_new(const struct banned *more, const struct cidr *clients,
     if (all != NULL && count > 0)
         memcpy(all + before, clients, count * sizeof *all);
     if (more != NULL && more->throttled != NULL)
-        banned->throttled = banned_ref(more->throttled);
+        banned->throttled = ban_set_ref(more->throttled);
     banned->clients = all;
     banned->count = before + count;
     if (all != NULL)
         banned->set = cidr_set_build(&banned->arena, all, banned->count);
     if (banned->set != NULL)
         return banned;
-    banned_unref(banned);
+    ban_set_unref(banned);
     return NULL;
 }
 
-struct banned *banned_ref(struct banned *banned)
+struct ban_set *ban_set_ref(struct ban_set *banned)
 {
     atomic_fetch_add_explicit(&banned->references, 1, memory_order_relaxed);
     return banned;
 }
 
-void banned_unref(struct banned *banned)
+void ban_set_unref(struct ban_set *banned)
 {
     if (banned == NULL ||
         atomic_fetch_sub_explicit(&banned->references, 1, memory_order_acq_rel) > 1)
         return;
-    banned_unref(banned->throttled);
+    ban_set_unref(banned->throttled);
     arena_deinit(&banned->arena);
     free(banned);
 }

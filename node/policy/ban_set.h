@@ -8,21 +8,21 @@
 
 #include <stdatomic.h>
 
-struct banned {
+struct ban_set {
     atomic_uint references;
     struct arena arena;
     const struct cidr_set *set;
     const struct cidr *clients; /* of the set, as they were given */
     size_t count;
-    struct banned *throttled; /* a reference; clients that get 429 instead; NULL: none */
+    struct ban_set *throttled; /* a reference; clients that get 429 instead; NULL: none */
 };
 
 /* Returns one reference to the union of `more`, which may be NULL, and `clients`. NULL: out
  * of memory. */
-struct banned *banned_new(const struct banned *more, const struct cidr *clients,
-                          size_t count);
-struct banned *banned_ref(struct banned *banned);
+struct ban_set *ban_set_new(const struct ban_set *more, const struct cidr *clients,
+                            size_t count);
+struct ban_set *ban_set_ref(struct ban_set *banned);
 /* Accepts NULL. */
-void banned_unref(struct banned *banned);
+void ban_set_unref(struct ban_set *banned);
 
 #endif

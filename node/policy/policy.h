@@ -213,7 +213,7 @@ struct authorize_plan {
     const struct authorize_rule_plan *rules;
     uint32_t rule_count;
 };
-struct authorize_call {
+struct authorize_request {
     struct slice method, path; /* path normalised */
     struct slice client_ip;
     struct slice subject; /* of the client certificate; empty: none */
@@ -222,10 +222,10 @@ struct authorize_call {
 };
 /* True if the section allows the request in every reading of its path. */
 bool authorize_allows(const struct authorize_plan *plan,
-                      const struct authorize_call *request);
+                      const struct authorize_request *request);
 /* For a request that is not allowed: whether another reading of its path would be. */
 bool authorize_is_ambiguous(const struct authorize_plan *plan,
-                            const struct authorize_call *request);
+                            const struct authorize_request *request);
 /* Whether two paths match the same rules in every reading. False when out of memory. */
 bool authorize_paths_agree(const struct authorize_plan *plan, struct slice a,
                            struct slice b, struct arena *arena);

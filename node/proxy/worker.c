@@ -47,7 +47,7 @@ struct command {
     struct mail mail;
     enum command_type type;
     struct runtime_config *runtime; /* shares */
-    struct banned *banned;          /* the same */
+    struct ban_set *banned;         /* the same */
     uint32_t delay_ms, wait_ms;
     bool is_handed_over;
     size_t socket_count;
@@ -65,7 +65,7 @@ static void report_revision(struct worker *worker)
         return;
     mail->type = WORKER_SERVES;
     mail->worker = worker->number;
-    mail->revision = worker->serving->revision;
+    mail->revision = worker->worker_config->revision;
     if (!mailbox_post(worker->control, &mail->mail))
         free(mail);
 }
@@ -80,8 +80,8 @@ static void close_descriptors(const struct command *command)
 static void publish(struct worker *worker, struct command *command)
 {
     struct runtime_config *runtime = command->runtime;
-    bool is_newer = worker->serving == NULL ||
-                    runtime_config_revision(runtime) >= worker->serving->revision;
+    bool is_newer = worker->worker_config == NULL ||
+                    runtime_config_revision(runtime) >= worker->worker_config->revision;
     if (worker->is_stopping) {
         runtime_config_unref(runtime);
         close_descriptors(command);
@@ -89,8 +89,8 @@ static void publish(struct worker *worker, struct command *command)
     }
     worker->count = atomic_load_explicit(&worker->next_count, memory_order_relaxed);
     if (is_newer) {
-        struct worker_config *serving = worker_config_new(worker, runtime);
-        if (serving == NULL) {
+        struct worker_config *worker_config = worker_config_new(worker, runtime);
+        if (worker_config == NULL) {
             log_event(LOG_ERROR, "proxy", "snapshot not adopted: out of memory",
                       LOG_U64("worker", worker->number),
                       LOG_MESSAGE(
@@ -98,8 +98,8 @@ static void publish(struct worker *worker, struct command *command)
             close_descriptors(command);
             return;
         }
-        struct worker_config *before = worker->serving;
-        worker->serving = serving;
+        struct worker_config *before = worker->worker_config;
+        worker->worker_config = worker_config;
         worker->counts.endpoint_label = runtime_config_settings(runtime)->endpoint_label;
         if (worker->outcomes == NULL)
             worker->outcomes =
@@ -112,10 +112,10 @@ static void publish(struct worker *worker, struct command *command)
         runtime_config_unref(runtime);
         acceptor_update_all(worker, command->sockets, command->socket_count);
     }
-    memory_limit_update(worker, worker->serving->runtime);
-    fd_limit_update(worker, worker->serving->runtime);
-    worker->health_state = runtime_config_health_state(worker->serving->runtime);
-    overload_set(worker, worker->serving->runtime);
+    memory_limit_update(worker, worker->worker_config->runtime);
+    fd_limit_update(worker, worker->worker_config->runtime);
+    worker->health_state = runtime_config_health_state(worker->worker_config->runtime);
+    overload_set(worker, worker->worker_config->runtime);
     report_revision(worker);
 }
 
@@ -138,12 +138,12 @@ static void stop(struct worker *worker)
     }
     upload_close_all(worker);
     filter_list_stop_worker(worker);
-    pool_close_idle(worker);
+    connection_pool_close_idle(worker);
     list_each (&worker->acceptors, link) {
         acceptor_close(container_of(link, struct acceptor, link));
     }
-    worker_config_unpin(worker->serving);
-    worker->serving = NULL;
+    worker_config_unpin(worker->worker_config);
+    worker->worker_config = NULL;
     uv_close((uv_handle_t *)&worker->prepare, on_prepare_closed);
     io_batch_close(&worker->io);
     loop_close(&worker->loop, NULL, NULL);
@@ -160,7 +160,7 @@ static void deliver(struct mail *mail, void *owner)
         publish(worker, command);
         break;
     case COMMAND_BANNED:
-        banned_unref(worker->banned);
+        ban_set_unref(worker->banned);
         worker->banned = command->banned;
         revocation_request_scan(worker);
         break;
@@ -185,7 +185,7 @@ static void settle(struct worker *worker)
 {
     reclaim_excess_sockets(worker);
     backpressure_run(&worker->backpressure);
-    overload_turn(worker, &worker->overload, core_now_ms(worker));
+    overload_turn(worker, &worker->overload, worker_now_ms(worker));
     conn_tls_state_run(&worker->tls);
     do {
         bulkhead_queue_run(worker);
@@ -195,7 +195,7 @@ static void settle(struct worker *worker)
     } while (!list_is_empty(&worker->queues.ready) ||
              !list_is_empty(&worker->h2_server.flushes) ||
              !list_is_empty(&worker->h2_client.flushes) ||
-             !list_is_empty(&worker->h2_client.news));
+             !list_is_empty(&worker->h2_client.pending));
     memory_limit_publish(worker);
     headroom_update(worker, fd_limit_publish(worker));
 }
@@ -203,7 +203,7 @@ static void settle(struct worker *worker)
 static void on_prepare(uv_prepare_t *prepare)
 {
     struct worker *worker = prepare->data;
-    const uint64_t now_ms = core_now_ms(worker);
+    const uint64_t now_ms = worker_now_ms(worker);
 
     settle(worker);
     /* Keeps serving until this millisecond ends. Timers, listeners and mail may wait that
@@ -211,7 +211,7 @@ static void on_prepare(uv_prepare_t *prepare)
     const uint64_t settled_ms = uv_hrtime() / 1000000;
     uint64_t done_ms = settled_ms;
     while (done_ms == settled_ms && done_ms <= now_ms + STALE_MS &&
-           io_batch_go_on(&worker->io)) {
+           io_batch_poll(&worker->io)) {
         settle(worker);
         done_ms = uv_hrtime() / 1000000;
     }
@@ -222,11 +222,11 @@ static void on_prepare(uv_prepare_t *prepare)
     atomic_store_explicit(&worker->published.turned_ms, now_ms, memory_order_relaxed);
     atomic_store_explicit(&worker->published.in_flight, worker->exchange_count,
                           memory_order_relaxed);
-    atomic_store_explicit(&worker->published.turned_away, worker->exchanges_turned_away,
+    atomic_store_explicit(&worker->published.rejected, worker->exchanges_turned_away,
                           memory_order_relaxed);
     atomic_store_explicit(&worker->published.begun, worker->exchanges_begun,
                           memory_order_relaxed);
-    atomic_store_explicit(&worker->published.answered, worker->counts.answered,
+    atomic_store_explicit(&worker->published.responded, worker->counts.responded,
                           memory_order_relaxed);
     atomic_store_explicit(&worker->published.failed, worker->counts.failed,
                           memory_order_relaxed);
@@ -235,7 +235,7 @@ static void on_prepare(uv_prepare_t *prepare)
 /* The loop may be late without a long turn, if other threads occupy the core. */
 static void publish_lag(struct worker *worker, uint64_t now_ms)
 {
-    uint64_t due_ms = worker->swept_ms + CORE_SWEEP_MS;
+    uint64_t due_ms = worker->swept_ms + WORKER_SWEEP_MS;
 
     if (worker->swept_ms != 0 && now_ms > due_ms + worker->worst_lag_ms)
         worker->worst_lag_ms = now_ms - due_ms;
@@ -265,11 +265,11 @@ static void on_sweep(struct wheel_timer *timer, uint64_t now_ms)
     overload_sweep(worker);
     atomic_store_explicit(&worker->published.buffers, overload_buffers(worker),
                           memory_order_relaxed);
-    pool_sweep(worker);
+    connection_pool_sweep(worker);
     endpoint_drain_sweep(worker);
     revocation_sweep(worker);
     limit_report_flush(worker);
-    wheel_start(&worker->loop.wheel, timer, now_ms + CORE_SWEEP_MS);
+    wheel_start(&worker->loop.wheel, timer, now_ms + WORKER_SWEEP_MS);
 }
 
 static void run(void *argument)
@@ -294,8 +294,8 @@ static void on_woken(struct zone_waiter *waker)
 {
     struct worker *worker = container_of(waker, struct worker, waker);
 
-    atomic_store(&worker->is_called, true);
-    wakeup_ring(&worker->inbox.wakeup);
+    atomic_store(&worker->is_woken, true);
+    wakeup_signal(&worker->inbox.wakeup);
 }
 
 static void worker_free(struct worker *worker)
@@ -303,7 +303,7 @@ static void worker_free(struct worker *worker)
     memory_limit_deinit(worker);
     fd_limit_deinit(worker);
     headroom_deinit(worker);
-    pool_deinit(worker);
+    connection_pool_deinit(worker);
     table_deinit(&worker->queues.route_bulkheads);
     exchange_free_all(worker);
     filter_list_deinit_worker(worker);
@@ -312,7 +312,7 @@ static void worker_free(struct worker *worker)
     worker_metrics_deinit(&worker->counts);
     tracing_stop(worker);
     shared_counters_free(worker->own_shared_counters);
-    banned_unref(worker->banned);
+    ban_set_unref(worker->banned);
     revocation_deinit(&worker->revocation);
     buffer_pool_deinit(&worker->blocks);
     conn_tls_state_deinit(&worker->tls);
@@ -335,7 +335,7 @@ enum result worker_start(const struct worker_options *options, struct worker **r
     atomic_init(&worker->next_count, worker->count);
     worker->control = options->control;
     worker->access_log = options->access_log;
-    worker->recent_errors = options->recall;
+    worker->recent_errors = options->recent_errors;
     worker->tracing.spans = options->spans;
     worker->own_shared_counters =
         options->shared_counters == NULL ? shared_counters_new() : NULL;
@@ -364,7 +364,7 @@ enum result worker_start(const struct worker_options *options, struct worker **r
     request_id_start(worker);
     worker->request = malloc(sizeof *worker->request);
     worker->response = malloc(sizeof *worker->response);
-    worker->head = malloc(CORE_HEAD_BYTES);
+    worker->head = malloc(WORKER_HEAD_BYTES);
     bool has_log =
         options->access_log == NULL || access_log_add(options->access_log, options->number);
     if (!has_log || !filter_list_init_worker(worker) ||
@@ -413,7 +413,7 @@ enum result worker_start(const struct worker_options *options, struct worker **r
     set_wall_clock(worker);
     atomic_store(&worker->published.turned_ms, uv_now(&worker->uv));
     worker->sweep.fire = on_sweep;
-    loop_start_timer(&worker->loop, &worker->sweep, CORE_SWEEP_MS);
+    loop_start_timer(&worker->loop, &worker->sweep, WORKER_SWEEP_MS);
     rc = uv_thread_create(&worker->thread, run, worker);
     if (rc != 0) {
         error_set(err, GW_IO, "start worker %u: %s", options->number, uv_strerror(rc));
@@ -436,7 +436,7 @@ static void post(struct worker *worker, struct command *command)
     if (mailbox_post(&worker->inbox, &command->mail))
         return;
     runtime_config_unref(command->runtime);
-    banned_unref(command->banned);
+    ban_set_unref(command->banned);
     close_descriptors(command);
     free(command);
 }
@@ -493,12 +493,12 @@ void worker_relay(struct worker *worker, int fd)
     post(worker, command);
 }
 
-void worker_ban(struct worker *worker, struct banned *banned)
+void worker_ban(struct worker *worker, struct ban_set *banned)
 {
     struct command *command = command_new(COMMAND_BANNED, 0);
     if (command == NULL)
         return;
-    command->banned = banned == NULL ? NULL : banned_ref(banned);
+    command->banned = banned == NULL ? NULL : ban_set_ref(banned);
     post(worker, command);
 }
 
@@ -554,16 +554,16 @@ void worker_load(const struct worker *worker, struct worker_load *ret_load)
     *ret_load = (struct worker_load){
         .in_flight =
             atomic_load_explicit(&worker->published.in_flight, memory_order_relaxed),
-        .turned_away =
-            atomic_load_explicit(&worker->published.turned_away, memory_order_relaxed),
+        .rejected = atomic_load_explicit(&worker->published.rejected, memory_order_relaxed),
         .begun = atomic_load_explicit(&worker->published.begun, memory_order_relaxed),
-        .answered = atomic_load_explicit(&worker->published.answered, memory_order_relaxed),
+        .responded =
+            atomic_load_explicit(&worker->published.responded, memory_order_relaxed),
         .failed = atomic_load_explicit(&worker->published.failed, memory_order_relaxed),
         .lag_ms = atomic_load_explicit(&worker->published.lag_ms, memory_order_relaxed),
         .processor_us = (uint64_t)taken.tv_sec * 1000000 + (uint64_t)taken.tv_nsec / 1000,
         .buffers = (unsigned)atomic_load_explicit(&worker->published.buffers,
                                                   memory_order_relaxed)};
     /* An idle loop turns once a second. A longer gap means that a turn is still running. */
-    if (late_ms > CORE_SWEEP_MS + ret_load->lag_ms)
-        ret_load->lag_ms = late_ms - CORE_SWEEP_MS;
+    if (late_ms > WORKER_SWEEP_MS + ret_load->lag_ms)
+        ret_load->lag_ms = late_ms - WORKER_SWEEP_MS;
 }

@@ -13,7 +13,7 @@ enum result compile_consumers(struct compile *compile, struct error *err)
     compile->subject = SLICE("Consumer");
     compile->consumers =
         consumers_build(&compile->runtime->arena, compile->catalog,
-                        compile->options->alone_ms, warn_consumers, compile);
+                        compile->options->no_quorum_ms, warn_consumers, compile);
     return compile->consumers != NULL ? GW_OK
                                       : error_set(err, GW_NO_MEMORY, "compile consumers");
 }
@@ -122,16 +122,16 @@ bool compile_note(void *context, enum policy_note note, struct slice name)
     }
 }
 
-enum result compile_guard(struct compile *compile, const struct policy_set *set,
-                          struct plan *plan, struct error *err)
+enum result compile_auth(struct compile *compile, const struct policy_set *set,
+                         struct plan *plan, struct error *err)
 {
     if (set->auth == NULL && set->authorize_count == 0)
         return GW_OK;
-    struct plan_guard *guard = arena_zalloc(&compile->runtime->arena, sizeof *guard);
-    if (guard == NULL)
+    struct plan_auth *auth = arena_zalloc(&compile->runtime->arena, sizeof *auth);
+    if (auth == NULL)
         return error_set(err, GW_NO_MEMORY, "compile auth");
-    *guard = (struct plan_guard){set->auth, set->authorize, set->authorize_count};
-    plan->guard = guard;
+    *auth = (struct plan_auth){set->auth, set->authorize, set->authorize_count};
+    plan->auth = auth;
     return GW_OK;
 }
 

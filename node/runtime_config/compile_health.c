@@ -27,7 +27,8 @@ static bool is_same_trip(const struct trip_rules *a, const struct trip_rules *b)
            a->has_default_run == b->has_default_run;
 }
 
-static bool is_same(const struct target_watch *a, const struct target_watch *b)
+static bool is_same(const struct target_health_settings *a,
+                    const struct target_health_settings *b)
 {
     return rules_equal(&a->rules, &b->rules) &&
            is_same_trip(&a->rules.trip, &b->rules.trip) &&
@@ -43,10 +44,10 @@ static bool is_same(const struct target_watch *a, const struct target_watch *b)
            a->is_timeout_set == b->is_timeout_set;
 }
 
-static const struct target_watch *keep(struct arena *arena,
-                                       const struct target_watch *watch)
+static const struct target_health_settings *keep(struct arena *arena,
+                                                 const struct target_health_settings *watch)
 {
-    struct target_watch *kept = arena_alloc(arena, sizeof *kept);
+    struct target_health_settings *kept = arena_alloc(arena, sizeof *kept);
     uint16_t *expect = arena_alloc(arena, (watch->expect_count + 1) * sizeof *expect);
 
     if (kept == NULL || expect == NULL)
@@ -71,7 +72,7 @@ bool compile_health_settings(struct compile *compile, const struct service_spec 
     uint64_t request_ms = cluster->defaults.timeout_ms == GW_ABSENT
                               ? EFFECTIVE_RESPONSE_HEADER_TIMEOUT_MS
                               : cluster->defaults.timeout_ms;
-    struct target_watch watch = {
+    struct target_health_settings watch = {
         .panic_below = spec->panic.below,
         .request_ms =
             policy_ms(request_ms == 0 || request_ms > BREAKER_TIMEOUT_MAX_MS ? REQUEST_MS

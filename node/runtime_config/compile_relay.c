@@ -102,7 +102,7 @@ static void init_relay(struct runtime_config_relay *relay,
                        const struct runtime_config *runtime)
 {
     static const struct cidr_set no_proxies = {0};
-    static const struct target_watch no_health_checks = {0};
+    static const struct target_health_settings no_health_checks = {0};
 
     relay->service.name = SLICE(RUNTIME_CONFIG_RELAY);
     relay->service.connect_timeout_ms = RELAY_CONNECT_MS;

@@ -329,7 +329,7 @@ static enum result compile_policy(struct compile *compile, const struct resource
         return error_set(err, GW_NO_MEMORY, "effective policy");
     enum result result = policies_compile(&policy, &effective, &set, err);
     if (result == GW_OK)
-        result = compile_guard(compile, &set, plan, err);
+        result = compile_auth(compile, &set, plan, err);
     if (result == GW_OK) {
         plan_policy(plan, &set);
         result = limit_ban_exemptions(policy.arena, &effective, plan, err);
@@ -384,10 +384,10 @@ static enum result compile_tcp(struct compile *compile,
         return error_set(err, GW_NO_MEMORY, "compile listener");
     enum result result = policies_compile(&policy, &effective, &set, err);
     if (result == GW_OK)
-        result = compile_guard(compile, &set, plan, err);
+        result = compile_auth(compile, &set, plan, err);
     if (result != GW_OK)
         return result;
-    if (plan->guard != NULL)
+    if (plan->auth != NULL)
         compile_warn(compile, "auth, authorize: a TCP connection has no credentials, so "
                               "all connections are rejected");
     split->service = runtime_config_service(runtime, resource->listener->service);

@@ -211,7 +211,7 @@ static enum result compile_service(struct compile *compile, const struct resourc
         .connect_failover_ms = field_is_set(spec, 19) ? 0 : CONNECT_FAILOVER_MS,
         .idle_ms = policy_ms(spec->pool.idle_ms),
         .protocol = (uint8_t)spec->protocol,
-        .introduces = (uint8_t)service_proxy_version(spec->proxy_protocol),
+        .proxy_protocol_version = (uint8_t)service_proxy_version(spec->proxy_protocol),
         .drain_ms = policy_ms(spec->drain_ms),
         .h2_stream_window = (uint32_t)spec->pool.stream_window,
         .pool_requests = policy_ms((uint64_t)spec->pool.requests),

@@ -10,9 +10,9 @@
 struct dry_run_result {
     const struct runtime_config *runtime;
     const struct route_query *query;
-    const struct plan *plan;     /* NULL: no route; a preflight sets that of its request */
-    const struct banned *banned; /* NULL: no client is banned */
-    struct slice client_ip;      /* empty: not given */
+    const struct plan *plan;      /* NULL: no route; a preflight sets that of its request */
+    const struct ban_set *banned; /* NULL: no client is banned */
+    struct slice client_ip;       /* empty: not given */
     uint64_t wall_ms;
     struct arena *arena;
 
@@ -21,16 +21,16 @@ struct dry_run_result {
     const struct target_service *service; /* chosen by a split's `when`; or NULL */
     unsigned status;                      /* of the rejection */
     struct slice reason;                  /* its reason code; empty: no rejection */
-    struct slice by;     /* what rejects it, "Policy/partners"; may be empty */
-    struct slice doubts; /* conditions (", if …"), then injected faults ("; …") */
+    struct slice by;         /* what rejects it, "Policy/partners"; may be empty */
+    struct slice conditions; /* conditions (", if …"), then injected faults ("; …") */
 };
 
 static inline void dry_run_result_add_condition(struct dry_run_result *result,
                                                 struct slice section, const char *condition)
 {
-    result->doubts =
-        arena_printf(result->arena, "%.*s%s if %.*s %s", SLICE_ARG(result->doubts),
-                     result->doubts.size > 0 ? " and" : ",", SLICE_ARG(section), condition);
+    result->conditions = arena_printf(
+        result->arena, "%.*s%s if %.*s %s", SLICE_ARG(result->conditions),
+        result->conditions.size > 0 ? " and" : ",", SLICE_ARG(section), condition);
 }
 
 #endif

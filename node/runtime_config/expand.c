@@ -55,7 +55,7 @@ static struct slice value_of(void *context, const struct template_part *part)
     case TEMPLATE_CONSUMER:
         return vars->consumer.size > 0 ? vars->consumer : vars->client_ip;
     case TEMPLATE_JWT: {
-        const struct scan_value *claim =
+        const struct json_scan_value *claim =
             vars->jwt == NULL ? NULL : jwt_claim(vars->jwt, part->text);
         struct slice text =
             claim == NULL ? SLICE("") : jwt_text(claim, ',', expansion->arena);
@@ -382,7 +382,7 @@ static struct slice check_path(struct slice text, const struct route_query *quer
 
     if (uri_path_is_plain(path))
         return text;
-    char *out = arena_alloc(arena, URI_PATH_ROOM(path.size));
+    char *out = arena_alloc(arena, URI_PATH_CAPACITY(path.size));
     if (out == NULL || !uri_path_normalise(path, out, &normal) ||
         uri_path_has_dot_segment(path))
         return (struct slice){NULL, 0};

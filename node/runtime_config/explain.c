@@ -151,9 +151,9 @@ static void why_not_tcp(const struct router_route *route, const struct route_que
 /* Lists the routes that match the SNI. If there is no winner, it also lists the other
  * passthrough routes. A Listener in mode tcp uses no Routes, so those that name it are
  * listed as skipped. */
-void runtime_config_explain_bytes(const struct runtime_config *runtime,
-                                  const struct runtime_config_listener *listener,
-                                  struct slice name, struct explain_route *ret_explained)
+void runtime_config_explain_tcp(const struct runtime_config *runtime,
+                                const struct runtime_config_listener *listener,
+                                struct slice name, struct explain_route *ret_explained)
 {
     const unsigned most = sizeof ret_explained->skipped / sizeof ret_explained->skipped[0];
     const struct http_message nothing = {.method = HTTP_METHOD_GET};

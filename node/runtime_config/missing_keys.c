@@ -7,9 +7,9 @@
 static bool is_used(const struct runtime_config *runtime, const struct key_set *set)
 {
     for (uint32_t i = 0; i < runtime->plan_count; i++) {
-        const struct plan_guard *guard = runtime->plans[i].guard;
-        if (guard != NULL && guard->auth != NULL && guard->auth->jwt != NULL &&
-            guard->auth->jwt->keys == set)
+        const struct plan_auth *auth = runtime->plans[i].auth;
+        if (auth != NULL && auth->auth != NULL && auth->auth->jwt != NULL &&
+            auth->auth->jwt->keys == set)
             return true;
     }
     return false;

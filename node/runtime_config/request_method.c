@@ -11,13 +11,13 @@ enum http_method request_method_of(struct slice name)
     return HTTP_METHOD_OTHER;
 }
 
-enum result request_method_settle(struct route_query *query, const struct plan *plan,
-                                  struct arena *arena)
+enum result request_method_normalize(struct route_query *query, const struct plan *plan,
+                                     struct arena *arena)
 {
     const struct http_message *message = query->message;
 
     if (message->method != HTTP_METHOD_OTHER ||
-        (plan->guard == NULL && (plan->match == NULL || !plan->match->has_methods)))
+        (plan->auth == NULL && (plan->match == NULL || !plan->match->has_methods)))
         return GW_OK;
     const enum http_method method = request_method_of(message->method_name);
     if (method == HTTP_METHOD_HEAD || method == HTTP_METHOD_CONNECT)

@@ -13,7 +13,7 @@ enum http_method request_method_of(struct slice name);
  * the gateway did. Then query->message becomes a copy in the arena, with the method's name
  * in upper case. Returns GW_OK, GW_NO_MEMORY, or GW_MALFORMED (400) for "head" and
  * "connect", whose upper-case forms change the framing of the response. */
-enum result request_method_settle(struct route_query *query, const struct plan *plan,
-                                  struct arena *arena);
+enum result request_method_normalize(struct route_query *query, const struct plan *plan,
+                                     struct arena *arena);
 
 #endif

@@ -37,7 +37,7 @@ enum result request_path_parse(struct route_query *query, struct slice raw,
         return GW_OK;
     /* A copy outlives the read buffer, for a request that waits for authentication. */
     query->sent_path = arena_copy(arena, raw);
-    char *out = arena_alloc(arena, URI_PATH_ROOM(raw.size));
+    char *out = arena_alloc(arena, URI_PATH_CAPACITY(raw.size));
     if (query->sent_path.data == NULL || out == NULL)
         return GW_NO_MEMORY;
     if (!uri_path_normalise(query->sent_path, out, &query->path) ||
@@ -122,7 +122,7 @@ static bool is_other_spelling(const struct check *check, const struct router_rou
 /* Whether `plan` could stop, limit or sanitise a request that `chosen` forwards. */
 static bool restricts(const struct plan *plan, const struct plan *chosen)
 {
-    return plan->action != PLAN_PROXY || plan->guard != NULL || plan->maintenance != NULL ||
+    return plan->action != PLAN_PROXY || plan->auth != NULL || plan->maintenance != NULL ||
            plan->addresses_count > 0 || plan->rate_limit_count > 0 ||
            plan->in_flight_count > 0 || plan->ban_count > 0 || plan->anomaly != NULL ||
            plan->bulkhead.in_flight > 0 || plan->request_header_count > 0 ||
@@ -221,12 +221,11 @@ static enum result check_readings(const struct check *check, struct slice path)
 static bool is_equivalent(const struct check *check, struct slice variant,
                           struct arena *arena)
 {
-    const struct plan_guard *guard = check->plan->guard;
+    const struct plan_auth *auth = check->plan->auth;
 
-    for (uint32_t i = 0; guard != NULL && i < guard->authorize_count; i++)
-        if (!guard->authorize[i].is_dry_run &&
-            !authorize_paths_agree(&guard->authorize[i], check->query->path, variant,
-                                   arena))
+    for (uint32_t i = 0; auth != NULL && i < auth->authorize_count; i++)
+        if (!auth->authorize[i].is_dry_run &&
+            !authorize_paths_agree(&auth->authorize[i], check->query->path, variant, arena))
             return false;
     return check_readings(check, variant) == GW_OK;
 }
@@ -266,8 +265,8 @@ static bool is_obfuscated(struct slice path)
 
 static bool has_forward_auth(const struct plan *plan)
 {
-    return plan->guard != NULL && plan->guard->auth != NULL &&
-           plan->guard->auth->forward != NULL;
+    return plan->auth != NULL && plan->auth->auth != NULL &&
+           plan->auth->auth->forward != NULL;
 }
 
 enum result request_path_check(const struct runtime_config *runtime,
@@ -296,7 +295,7 @@ enum result request_path_check(const struct runtime_config *runtime,
         return GW_MALFORMED;
     if (slice_find(sent, SLICE("//")) == SIZE_MAX)
         return GW_OK;
-    char *out = arena_alloc(arena, URI_PATH_ROOM(sent.size));
+    char *out = arena_alloc(arena, URI_PATH_CAPACITY(sent.size));
     if (out == NULL)
         return GW_NO_MEMORY;
     const struct slice unmerged = uri_path_normalise_escapes(sent, out);

@@ -40,7 +40,7 @@ static void count_route(struct runtime_config *runtime, const struct plan *plan)
 
 static void mark_auth_service(struct runtime_config *runtime, const struct plan *plan)
 {
-    const struct auth_plan *auth = plan->guard == NULL ? NULL : plan->guard->auth;
+    const struct auth_plan *auth = plan->auth == NULL ? NULL : plan->auth->auth;
     const struct target_service *service =
         auth == NULL || auth->forward == NULL
             ? NULL

@@ -262,7 +262,7 @@ bool route_terms_cover(const struct runtime_config *runtime, const struct plan *
         if (next < needs->count && is_same_term(term, &needs->items[next]))
             found = next + 1;
         else if ((term->flags & TERM_RESTRICTS) == 0 ||
-                 (other->guard != NULL && strcmp(term->field->name, "auth") == 0))
+                 (other->auth != NULL && strcmp(term->field->name, "auth") == 0))
             return false;
     }
     return skip_terms(needs, found, NULL) == needs->count && !depends_on_route(other);

@@ -147,7 +147,8 @@ bool runtime_config_shares_rates(const struct runtime_config *runtime)
     return runtime->shares_rates;
 }
 
-const struct breaker_rules *runtime_config_path_rules(const struct runtime_config *runtime)
+const struct breaker_rules *
+runtime_config_egress_rules(const struct runtime_config *runtime)
 {
     return &runtime->path_rules;
 }
@@ -194,7 +195,7 @@ static const struct plan *plan_found(const struct runtime_config *runtime,
     return &plans[class];
 }
 
-void runtime_config_expect(const struct runtime_config *runtime, struct slice host)
+void runtime_config_prefetch(const struct runtime_config *runtime, struct slice host)
 {
     router_prefetch(runtime->router, host);
 }

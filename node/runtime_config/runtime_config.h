@@ -51,7 +51,7 @@ struct target_endpoint {
 };
 
 /* Health check and circuit breaker settings. Services with equal settings may share one. */
-struct target_watch {
+struct target_health_settings {
     struct breaker_rules rules;      /* without the revision, which is in the Service */
     uint32_t panic_below;            /* share of endpoints available, in 1/10,000 */
     uint32_t request_ms;             /* timeout of a trial request */
@@ -90,8 +90,9 @@ struct target_service {
     uint32_t connect_failover_ms; /* shorter, if another endpoint can be tried; 0: none */
     uint8_t protocol;             /* enum service_protocol */
     uint32_t drain_ms;            /* for open requests to removed or drained endpoints */
-    uint8_t introduces;           /* PROXY protocol: enum proxy_header_versions; 0: none */
-    uint32_t pool_requests;       /* per connection; 0: unlimited */
+    uint8_t
+        proxy_protocol_version; /* PROXY protocol: enum proxy_header_versions; 0: none */
+    uint32_t pool_requests;     /* per connection; 0: unlimited */
     uint32_t retry_ratio, retry_floor; /* retry budget */
     bool is_retry_floor_per_worker;    /* the floor is not configured */
     bool throttles_retries;            /* no field of the budget is configured */
@@ -114,7 +115,7 @@ struct target_service {
     uint32_t pool_connections;      /* per endpoint and node; 0: unlimited */
     struct tls_upstream *tls;       /* NULL: plain text */
     struct tls_upstream *check_tls; /* for HTTPS health checks without `tls`; or NULL */
-    const struct target_watch *watch;
+    const struct target_health_settings *watch;
     uint64_t revision; /* of its last change */
     uint32_t number;   /* dense 0..n-1 within the runtime config */
     uint32_t name_count;
@@ -155,7 +156,7 @@ struct plan_fallback {
 };
 
 /* A route's authentication and authorization. A route with neither has no guard. */
-struct plan_guard {
+struct plan_auth {
     const struct auth_plan *auth; /* NULL: no authentication */
     const struct authorize_plan *authorize;
     uint32_t authorize_count;
@@ -211,7 +212,7 @@ struct plan {
     const struct anomaly_plan *anomaly; /* set together with route_stat */
     const struct ban_plan *bans;        /* when to ban a client for failed requests */
     uint32_t ban_count;
-    const struct plan_guard *guard;       /* NULL: no authentication or authorization */
+    const struct plan_auth *auth;         /* NULL: no authentication or authorization */
     const struct hedge_plan *hedge;       /* NULL: none */
     const struct cors_plan *cors;         /* NULL: none */
     const struct compress_plan *compress; /* NULL: none */
@@ -316,7 +317,8 @@ struct route_query {
     struct slice host, path, query;
     struct slice sent_path; /* the bytes to forward; data NULL: `path`, an ordinary one */
     const struct http_message *message; /* method and headers */
-    const struct http_message *shown; /* before credentials were removed; NULL: none were */
+    const struct http_message
+        *original_message; /* before credentials were removed; NULL: none were */
     /* A trusted proxy received the request over HTTPS, so a redirect would loop. Set only
      * on Listeners that have httpsRedirects. */
     bool is_forwarded_https;
@@ -338,8 +340,9 @@ static inline const struct http_header *route_query_header(const struct route_qu
 {
     const struct http_header *header = message_find(query->message, name, NULL);
 
-    return header != NULL || query->shown == NULL ? header
-                                                  : message_find(query->shown, name, NULL);
+    return header != NULL || query->original_message == NULL
+               ? header
+               : message_find(query->original_message, name, NULL);
 }
 
 /* Hooks that create TLS contexts, called on the thread pool. They read files and unseal
@@ -402,8 +405,8 @@ typedef enum result (*compile_filters_fn)(struct filter_compile *compile,
 struct compile_options {
     uint64_t revision;
     struct slice node_name, node_region, node_zone;
-    bool is_witness;   /* a witness opens no listeners */
-    uint64_t alone_ms; /* without a quorum: see consumers_build */
+    bool is_witness;       /* a witness opens no listeners */
+    uint64_t no_quorum_ms; /* without a quorum: see consumers_build */
     struct health_state *health_state;
     const struct discovered *discovered; /* by DNS; NULL: nothing. Borrowed */
     const struct bind_override {
@@ -502,7 +505,8 @@ struct health_state *runtime_config_health_state(const struct runtime_config *ru
 const struct runtime_config_relay *
 runtime_config_relay(const struct runtime_config *runtime);
 /* The rules of the region's egress breaker (resilience/breaker/egress_breaker.h). */
-const struct breaker_rules *runtime_config_path_rules(const struct runtime_config *runtime);
+const struct breaker_rules *
+runtime_config_egress_rules(const struct runtime_config *runtime);
 /* Whether any rateLimit is counted across nodes. */
 bool runtime_config_shares_rates(const struct runtime_config *runtime);
 struct slice runtime_config_node_name(const struct runtime_config *runtime);
@@ -515,7 +519,7 @@ struct slice runtime_config_warning_at(const struct runtime_config *runtime,
                                        uint32_t number);
 
 /* Prefetches routing data for a request to `host`. */
-void runtime_config_expect(const struct runtime_config *runtime, struct slice host);
+void runtime_config_prefetch(const struct runtime_config *runtime, struct slice host);
 
 /* Returns the plan for a request, valid while the runtime config is pinned. NULL means
  * no_route, or method_not_allowed if *ret_allowed has the bits of methods that would
@@ -595,8 +599,8 @@ void runtime_config_explain(const struct runtime_config *runtime,
                             struct explain_route *ret_explained);
 /* Explains a connection to a tcp or tls-passthrough Listener. `name` is the SNI, which only
  * tls-passthrough uses. */
-void runtime_config_explain_bytes(const struct runtime_config *runtime,
-                                  const struct runtime_config_listener *listener,
-                                  struct slice name, struct explain_route *ret_explained);
+void runtime_config_explain_tcp(const struct runtime_config *runtime,
+                                const struct runtime_config_listener *listener,
+                                struct slice name, struct explain_route *ret_explained);
 
 #endif

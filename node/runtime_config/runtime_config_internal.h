@@ -72,12 +72,12 @@ struct compile {
     const struct compile_options *options;
     const struct resource **class_listeners; /* one of each class; NULL: none */
     struct arena scratch;
-    const struct consumers *consumers;        /* NULL until the Consumers are compiled */
-    struct table addresses;                   /* addresses sections so far, by name */
-    struct table secrets;                     /* secret headers that were opened so far */
-    struct slice subject;                     /* "Route/hello", for warnings */
-    const struct target_watch *watch;         /* of the previous Service */
-    const struct filter_chain *shared_chains; /* see struct filter_compile */
+    const struct consumers *consumers;          /* NULL until the Consumers are compiled */
+    struct table addresses;                     /* addresses sections so far, by name */
+    struct table secrets;                       /* secret headers that were opened so far */
+    struct slice subject;                       /* "Route/hello", for warnings */
+    const struct target_health_settings *watch; /* of the previous Service */
+    const struct filter_chain *shared_chains;   /* see struct filter_compile */
 };
 
 void compile_warn(struct compile *compile, const char *format, ...)
@@ -125,8 +125,8 @@ enum result compile_open(void *context, const struct resource *resource, const c
                          const struct blob *blob, struct slice *ret_content,
                          struct error *err);
 bool compile_note(void *context, enum policy_note note, struct slice name);
-enum result compile_guard(struct compile *compile, const struct policy_set *set,
-                          struct plan *plan, struct error *err);
+enum result compile_auth(struct compile *compile, const struct policy_set *set,
+                         struct plan *plan, struct error *err);
 /* Returns a health state slot. The runtime config holds the reference. */
 enum result compile_slot(struct compile *compile, struct slice key,
                          struct health_slot **ret_slot, struct error *err);

@@ -36,7 +36,7 @@ static enum result encode_format(const struct new_cluster *new_cluster,
     const struct command_header header = {.wall_ms = new_cluster->now_ms,
                                           .actor = SLICE("init")};
 
-    return format_encode(command, &header, format_spoken)
+    return format_encode(command, &header, format_supported)
                ? GW_OK
                : error_set(err, GW_NO_MEMORY, "create the first log entries");
 }
@@ -73,7 +73,7 @@ static enum result make_store(struct new_cluster *new_cluster, struct error *err
     const struct store_entry entries[] = {
         {.term = 1, .type = RAFT_COMMAND, .bytes = buffer_slice(&command)},
         {.term = 1, .type = RAFT_COMMAND, .bytes = buffer_slice(&format)}};
-    store_bootstrap(env, conf, entries, format_spoken > FORMAT_OLDEST ? 2 : 1, err);
+    store_bootstrap(env, conf, entries, format_supported > FORMAT_OLDEST ? 2 : 1, err);
 out:
     env_close(env);
     free((void *)(uintptr_t)conf.data);

@@ -36,7 +36,7 @@ static void encode_request(const struct offline_options *options, const struct t
     int clock_size =
         snprintf(clock, sizeof clock, "%llu", (unsigned long long)time_wall_ms());
     int format_size =
-        snprintf(format, sizeof format, "%llu", (unsigned long long)format_spoken);
+        snprintf(format, sizeof format, "%llu", (unsigned long long)format_supported);
     const struct {
         const char *key;
         struct slice value;
@@ -79,30 +79,30 @@ static bool decode_response(struct slice body, struct response *response)
                   {SLICE("clusterKey"), &response->cluster_key},
                   {SLICE("clusterId"), &response->cluster_id},
                   {SLICE("lineage"), &response->lineage}};
-    struct wire wire;
+    struct unpack_reader reader;
     size_t count;
 
     memset(response, 0, sizeof *response);
-    wire_init(&wire, body);
-    if (!wire_read_map(&wire, &count))
+    unpack_reader_init(&reader, body);
+    if (!unpack_read_map(&reader, &count))
         return false;
     for (size_t i = 0; i < count; i++) {
         struct slice key;
-        bool ok = wire_read_string(&wire, &key), taken = false;
+        bool ok = unpack_read_string(&reader, &key), taken = false;
         for (size_t f = 0; ok && f < sizeof fields / sizeof fields[0] && !taken; f++) {
             if (!slice_equal(key, fields[f].key))
                 continue;
-            ok = wire_read_string(&wire, fields[f].out);
+            ok = unpack_read_string(&reader, fields[f].out);
             taken = true;
         }
         if (ok && slice_equal(key, SLICE("ok")))
-            ok = wire_read_bool(&wire, &response->ok);
+            ok = unpack_read_bool(&reader, &response->ok);
         else if (ok && slice_equal(key, SLICE("id")))
-            ok = wire_read_u64(&wire, &response->id);
+            ok = unpack_read_u64(&reader, &response->id);
         else if (ok && slice_equal(key, SLICE("epoch")))
-            ok = wire_read_u64(&wire, &response->epoch);
+            ok = unpack_read_u64(&reader, &response->epoch);
         else if (ok && !taken)
-            ok = wire_skip(&wire, NULL);
+            ok = unpack_skip(&reader, NULL);
         if (!ok)
             return false;
     }
@@ -190,7 +190,7 @@ static enum result request_join(const struct offline_options *options,
                                      token->peers[i]);
                 if (response->ok)
                     return GW_OK;
-                result = result_from_word(response->code);
+                result = result_from_name(response->code);
                 error_set(err, result, "%.*s", SLICE_ARG(response->text));
             }
             if (!is_transient(result))

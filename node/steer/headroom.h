@@ -52,7 +52,7 @@ unsigned headroom_busy(const struct headroom *headroom,
                        const struct headroom_limits *limits);
 
 /* A node's load report. */
-struct headroom_word {
+struct load_report {
     bool is_ready; /* and takes traffic */
     bool has_busy; /* older releases do not report it */
     uint64_t busy;

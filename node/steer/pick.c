@@ -21,13 +21,14 @@ struct candidate {
 };
 
 struct selection {
-    struct place places[CHART_NODES];
-    struct candidate items[CHART_NODES];
+    struct place places[NODE_TABLE_NODES];
+    struct candidate items[NODE_TABLE_NODES];
     unsigned place_count, count;
     unsigned regions; /* regions that take part */
 };
 
-const struct chart_port *chart_port(const struct chart_node *node, struct slice listener)
+const struct node_table_port *node_table_port(const struct node_table_node *node,
+                                              struct slice listener)
 {
     for (unsigned i = 0; i < node->port_count; i++)
         if (slice_equal(slice_from_string(node->ports[i].listener), listener))
@@ -36,11 +37,12 @@ const struct chart_port *chart_port(const struct chart_node *node, struct slice 
 }
 
 static enum standing standing_of(const struct steer_config *steer_config,
-                                 const struct chart *chart, const struct chart_node *node)
+                                 const struct node_table *node_table,
+                                 const struct node_table_node *node)
 {
     uint32_t region = steer_config_region(steer_config, slice_from_string(node->region));
 
-    if (node->is_heard ? !node->is_ready : !chart->is_stranded)
+    if (node->is_heard ? !node->is_ready : !node_table->is_stranded)
         return STANDING_POOR;
     return node->share == 0 || node->weight == 0 || node->open == 0 ||
                    steer_config_weight(steer_config, region) == 0
@@ -83,25 +85,25 @@ static unsigned place_of(struct selection *field, const struct steer_config *ste
  * only a broken node has IPv6, a client is better off with no IPv6 address. A NULL `rng`
  * makes all regions take part. */
 static void gather(struct selection *field, const struct steer_config *steer_config,
-                   const struct chart *chart, uint32_t home, enum pick_for what,
+                   const struct node_table *node_table, uint32_t home, enum pick_for what,
                    struct slice listener, struct rng *rng)
 {
-    enum standing standings[CHART_NODES], best = STANDING_POOR;
+    enum standing standings[NODE_TABLE_NODES], best = STANDING_POOR;
 
-    for (size_t i = 0; i < chart->count; i++) {
-        const struct chart_node *node = &chart->nodes[i];
-        standings[i] = standing_of(steer_config, chart, node);
+    for (size_t i = 0; i < node_table->count; i++) {
+        const struct node_table_node *node = &node_table->nodes[i];
+        standings[i] = standing_of(steer_config, node_table, node);
         bool counts = node->ip4_count + node->ip6_count > 0 &&
-                      (what != PICK_PORT || chart_port(node, listener) != NULL);
+                      (what != PICK_PORT || node_table_port(node, listener) != NULL);
         if (counts && standings[i] > best)
             best = standings[i];
     }
     field->place_count = field->count = field->regions = 0;
-    for (size_t i = 0; i < chart->count; i++) {
-        const struct chart_node *node = &chart->nodes[i];
+    for (size_t i = 0; i < node_table->count; i++) {
+        const struct node_table_node *node = &node_table->nodes[i];
         bool has = what == PICK_IP4   ? node->ip4_count > 0
                    : what == PICK_IP6 ? node->ip6_count > 0
-                                      : chart_port(node, listener) != NULL;
+                                      : node_table_port(node, listener) != NULL;
         if (!has || standings[i] != best)
             continue;
         uint32_t weight = best == STANDING_GOOD ? (uint32_t)node->weight * node->share : 1u;
@@ -189,8 +191,8 @@ static struct pick pick_of(const struct place *place, const struct candidate *it
 
 /* Fills the remaining answers with more addresses of the same nodes, round robin. A node's
  * addresses stay together, starting at a random one. */
-static size_t spread(const struct chart *chart, enum pick_for what, unsigned answers,
-                     struct rng *rng, struct pick *picks, size_t count)
+static size_t spread(const struct node_table *node_table, enum pick_for what,
+                     unsigned answers, struct rng *rng, struct pick *picks, size_t count)
 {
     struct pick nodes[STEER_CONFIG_ANSWERS];
     unsigned wanted[STEER_CONFIG_ANSWERS] = {0}, has[STEER_CONFIG_ANSWERS], total = 0,
@@ -199,8 +201,8 @@ static size_t spread(const struct chart *chart, enum pick_for what, unsigned ans
 
     memcpy(nodes, picks, count * sizeof *nodes);
     for (size_t i = 0; i < count; i++)
-        has[i] = what == PICK_IP4 ? chart->nodes[nodes[i].node].ip4_count
-                                  : chart->nodes[nodes[i].node].ip6_count;
+        has[i] = what == PICK_IP4 ? node_table->nodes[nodes[i].node].ip4_count
+                                  : node_table->nodes[nodes[i].node].ip6_count;
     do {
         before = total;
         for (size_t i = 0; i < count && total < answers; i++) {
@@ -220,9 +222,10 @@ static size_t spread(const struct chart *chart, enum pick_for what, unsigned ans
     return out;
 }
 
-size_t pick_nodes(const struct steer_config *steer_config, const struct chart *chart,
-                  uint32_t home, enum pick_for what, struct slice listener,
-                  unsigned answers, struct rng *rng, struct pick *ret_picks)
+size_t pick_nodes(const struct steer_config *steer_config,
+                  const struct node_table *node_table, uint32_t home, enum pick_for what,
+                  struct slice listener, unsigned answers, struct rng *rng,
+                  struct pick *ret_picks)
 {
     struct selection field;
     struct candidate *spare = NULL; /* the first that was left out */
@@ -232,9 +235,9 @@ size_t pick_nodes(const struct steer_config *steer_config, const struct chart *c
 
     if (answers > STEER_CONFIG_ANSWERS)
         answers = STEER_CONFIG_ANSWERS;
-    gather(&field, steer_config, chart, home, what, listener, rng);
+    gather(&field, steer_config, node_table, home, what, listener, rng);
     if (field.count == 0) /* or those that take part have no such address */
-        gather(&field, steer_config, chart, home, what, listener, NULL);
+        gather(&field, steer_config, node_table, home, what, listener, NULL);
     for (unsigned nth = 0; nth < field.regions && count < answers; nth++) {
         struct place *place = next_place(&field, rng);
         unsigned at = (unsigned)(place - field.places);
@@ -256,5 +259,6 @@ size_t pick_nodes(const struct steer_config *steer_config, const struct chart *c
     /* Give the client a second address to try, even if that node is busy. */
     if (count == 1 && answers > 1 && spare != NULL)
         ret_picks[count++] = pick_of(&field.places[spare->place], spare, spare_priority);
-    return what == PICK_PORT ? count : spread(chart, what, answers, rng, ret_picks, count);
+    return what == PICK_PORT ? count
+                             : spread(node_table, what, answers, rng, ret_picks, count);
 }

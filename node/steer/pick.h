@@ -20,16 +20,16 @@
 #include "base/rng.h"
 #include "node/steer/config.h"
 
-#define CHART_NODES     32
-#define CHART_ADDRESSES 4  /* of a node, of each family */
-#define CHART_PORTS     64 /* listeners of a node that have SRV records */
+#define NODE_TABLE_NODES     32
+#define NODE_TABLE_ADDRESSES 4  /* of a node, of each family */
+#define NODE_TABLE_PORTS     64 /* listeners of a node that have SRV records */
 
-struct chart_port {
+struct node_table_port {
     char listener[64];
     uint16_t port;
 };
 
-struct chart_node {
+struct node_table_node {
     uint64_t id;
     char name[64], region[64];
     bool is_heard, is_ready;
@@ -38,22 +38,22 @@ struct chart_node {
     uint16_t share;  /* by its settings: 0–1000 */
     uint8_t open;    /* the percentage of its traffic that its region accepts */
     uint8_t ip4_count, ip6_count, port_count;
-    uint8_t ip4[CHART_ADDRESSES][4], ip6[CHART_ADDRESSES][16];
-    struct chart_port ports[CHART_PORTS];
+    uint8_t ip4[NODE_TABLE_ADDRESSES][4], ip6[NODE_TABLE_ADDRESSES][16];
+    struct node_table_port ports[NODE_TABLE_PORTS];
 };
 
-#define CHART_SILENCE_MS 3000
+#define NODE_TABLE_SILENCE_MS 3000
 /* Whether a node counts as alive: it is connected and has sent something recently. */
-static inline bool chart_is_heard(bool is_connected, uint64_t seen_ms, uint64_t now_ms)
+static inline bool node_table_is_heard(bool is_connected, uint64_t seen_ms, uint64_t now_ms)
 {
-    return is_connected && seen_ms != 0 && now_ms < seen_ms + CHART_SILENCE_MS;
+    return is_connected && seen_ms != 0 && now_ms < seen_ms + NODE_TABLE_SILENCE_MS;
 }
 
 /* The state of all nodes except witnesses. */
-struct chart {
+struct node_table {
     bool is_stranded; /* this node is cut off and unusable: silent nodes may be healthy */
     size_t count;
-    struct chart_node nodes[CHART_NODES];
+    struct node_table_node nodes[NODE_TABLE_NODES];
 };
 
 enum pick_for { PICK_IP4, PICK_IP6, PICK_PORT };
@@ -69,10 +69,12 @@ struct pick {
  * `listener` are picked. Writes at most `answers` (≤ STEER_CONFIG_ANSWERS) picks, nearest
  * first, and returns their number. That is 0 only if no node has such an address or
  * port. */
-size_t pick_nodes(const struct steer_config *steer_config, const struct chart *chart,
-                  uint32_t home, enum pick_for what, struct slice listener,
-                  unsigned answers, struct rng *rng, struct pick *ret_picks);
+size_t pick_nodes(const struct steer_config *steer_config,
+                  const struct node_table *node_table, uint32_t home, enum pick_for what,
+                  struct slice listener, unsigned answers, struct rng *rng,
+                  struct pick *ret_picks);
 
-const struct chart_port *chart_port(const struct chart_node *node, struct slice listener);
+const struct node_table_port *node_table_port(const struct node_table_node *node,
+                                              struct slice listener);
 
 #endif

@@ -15,9 +15,9 @@
 
 struct responder_mail {
     struct mail mail;
-    enum { MAIL_STEER_CONFIG, MAIL_CHART, MAIL_STOP } type;
+    enum { MAIL_STEER_CONFIG, MAIL_NODE_TABLE, MAIL_STOP } type;
     struct steer_config *steer_config; /* owned */
-    struct chart chart;
+    struct node_table node_table;
     char line[RESPONDER_LINE + 1];
 };
 
@@ -26,7 +26,7 @@ struct responder_mail {
 size_t responder_answer(struct responder *responder, const struct zone_call *call)
 {
     enum zone_result result;
-    size_t size = zone_answer(responder->steer_config, &responder->chart, call,
+    size_t size = zone_answer(responder->steer_config, &responder->node_table, call,
                               &responder->rng, responder->reply + 2, &result);
 
     responder_count(&responder->counts.answers[call->is_tcp][result]);
@@ -61,8 +61,8 @@ static void deliver(struct mail *mail, void *owner)
         steer_config_free(responder->steer_config);
         responder->steer_config = datagram->steer_config;
         break;
-    case MAIL_CHART:
-        responder->chart = datagram->chart;
+    case MAIL_NODE_TABLE:
+        responder->node_table = datagram->node_table;
         memcpy(responder->line, datagram->line, sizeof responder->line);
         break;
     case MAIL_STOP:
@@ -151,8 +151,8 @@ enum result responder_open(const struct responder_options *options,
     list_init(&responder->dns.all);
     list_init(&responder->agents.all);
     responder->steer_config = options->steer_config;
-    if (options->chart != NULL)
-        responder->chart = *options->chart;
+    if (options->node_table != NULL)
+        responder->node_table = *options->node_table;
     snprintf(responder->line, sizeof responder->line, "%.*s\n", RESPONDER_LINE - 1,
              is_given(options->line) ? options->line : "down");
     uv_timer_init(&responder->loop, &responder->timer);
@@ -211,15 +211,15 @@ bool responder_set_steer_config(struct responder *responder,
     return post(responder, datagram);
 }
 
-bool responder_set_chart(struct responder *responder, const struct chart *chart,
-                         const char *line)
+bool responder_set_node_table(struct responder *responder,
+                              const struct node_table *node_table, const char *line)
 {
     struct responder_mail *datagram = calloc(1, sizeof *datagram);
 
     if (datagram == NULL)
         return false;
-    datagram->type = MAIL_CHART;
-    datagram->chart = *chart;
+    datagram->type = MAIL_NODE_TABLE;
+    datagram->node_table = *node_table;
     snprintf(datagram->line, sizeof datagram->line, "%.*s\n", RESPONDER_LINE - 1, line);
     return post(responder, datagram);
 }

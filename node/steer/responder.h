@@ -36,7 +36,7 @@ struct responder_options {
     void *owner;
     /* The initial data; each may be NULL. Takes `steer_config`, also on failure. */
     struct steer_config *steer_config;
-    const struct chart *chart;
+    const struct node_table *node_table;
     const char *line;
 };
 
@@ -51,8 +51,8 @@ void responder_close(struct responder *responder);
 bool responder_set_steer_config(struct responder *responder,
                                 struct steer_config *steer_config);
 /* Any thread. Copies both. `line` is the agent-check response, without its newline. */
-bool responder_set_chart(struct responder *responder, const struct chart *chart,
-                         const char *line);
+bool responder_set_node_table(struct responder *responder,
+                              const struct node_table *node_table, const char *line);
 const struct responder_counts *responder_counts(const struct responder *responder);
 
 #endif

@@ -49,7 +49,7 @@ struct responder {
     struct rrl rrl;
     struct rng rng;
     struct steer_config *steer_config; /* owned; NULL: not yet */
-    struct chart chart;
+    struct node_table node_table;
     char line[RESPONDER_LINE + 1];
     uint8_t reply[2 + ZONE_REPLY_BYTES]; /* the first two bytes are the TCP length prefix */
     struct datagrams datagrams;

@@ -20,8 +20,8 @@ void rrl_deinit(struct rrl *rrl)
     rrl->tables[0] = rrl->tables[1] = NULL;
 }
 
-enum rrl_says rrl_ask(struct rrl *rrl, const struct rate *rate, const uint8_t *address,
-                      bool is_v6, uint64_t now_us)
+enum rrl_action rrl_ask(struct rrl *rrl, const struct rate *rate, const uint8_t *address,
+                        bool is_v6, uint64_t now_us)
 {
     uint64_t period_us = rate->per_ms * 1000, *places[2];
     uint64_t cost_us = rate->count == 0 ? period_us : period_us / rate->count;

@@ -17,7 +17,7 @@ struct rrl {
     unsigned refused;
 };
 
-enum rrl_says {
+enum rrl_action {
     RRL_ANSWER,
     RRL_SHORT, /* a truncated response; a forged source cannot retry over TCP */
     RRL_SILENT
@@ -27,7 +27,7 @@ enum rrl_says {
 bool rrl_init(struct rrl *rrl);
 void rrl_deinit(struct rrl *rrl);
 /* The burst of a network is one period of `rate`. */
-enum rrl_says rrl_ask(struct rrl *rrl, const struct rate *rate, const uint8_t *address,
-                      bool is_v6, uint64_t now_us);
+enum rrl_action rrl_ask(struct rrl *rrl, const struct rate *rate, const uint8_t *address,
+                        bool is_v6, uint64_t now_us);
 
 #endif

@@ -11,7 +11,7 @@ const char *const zone_result_names[ZONE_RESULTS] = {"answer",   "nodata",    "n
 
 struct lookup {
     const struct steer_config *steer_config;
-    const struct chart *chart;
+    const struct node_table *node_table;
     const struct zone_call *call;
     const struct dns_query *dns_query;
     struct dns_response *reply;
@@ -33,15 +33,16 @@ static struct dns_response_authority authority_of(const struct lookup *lookup)
     authority.server = steer_config->zone;
     if (steer_config->nameserver_count > 0)
         authority.server = steer_config->nameservers[0];
-    for (size_t i = 0; steer_config->nameserver_count == 0 && i < lookup->chart->count; i++)
-        if (lookup->chart->nodes[i].has_dns &&
+    for (size_t i = 0; steer_config->nameserver_count == 0 && i < lookup->node_table->count;
+         i++)
+        if (lookup->node_table->nodes[i].has_dns &&
             domain_prepend(&authority.server,
-                           slice_from_string(lookup->chart->nodes[i].name)))
+                           slice_from_string(lookup->node_table->nodes[i].name)))
             break;
     return authority;
 }
 
-static void node_addresses(const struct lookup *lookup, const struct chart_node *node)
+static void node_addresses(const struct lookup *lookup, const struct node_table_node *node)
 {
     bool is_v6 = lookup->dns_query->type == TYPE_AAAA;
 
@@ -68,15 +69,15 @@ static uint32_t home_of(const struct lookup *lookup)
 
 static void gateways(const struct lookup *lookup)
 {
-    const struct chart *chart = lookup->chart;
+    const struct node_table *node_table = lookup->node_table;
     bool is_v6 = lookup->dns_query->type == TYPE_AAAA;
     struct pick picks[STEER_CONFIG_ANSWERS];
 
-    size_t count = pick_nodes(lookup->steer_config, chart, home_of(lookup),
+    size_t count = pick_nodes(lookup->steer_config, node_table, home_of(lookup),
                               is_v6 ? PICK_IP6 : PICK_IP4, (struct slice){NULL, 0},
                               lookup->steer_config->answers, lookup->rng, picks);
     for (size_t i = 0; i < count; i++) {
-        const struct chart_node *node = &chart->nodes[picks[i].node];
+        const struct node_table_node *node = &node_table->nodes[picks[i].node];
         dns_response_address(
             lookup->reply, &lookup->dns_query->name, lookup->steer_config->ttl_s,
             is_v6 ? node->ip6[picks[i].address] : node->ip4[picks[i].address], is_v6);
@@ -87,16 +88,17 @@ static void gateways(const struct lookup *lookup)
  * than its query would be useful for amplification attacks. */
 static void services(const struct lookup *lookup, struct slice listener)
 {
-    const struct chart *chart = lookup->chart;
+    const struct node_table *node_table = lookup->node_table;
     struct pick picks[STEER_CONFIG_ANSWERS];
 
-    size_t count = pick_nodes(lookup->steer_config, chart, home_of(lookup), PICK_PORT,
+    size_t count = pick_nodes(lookup->steer_config, node_table, home_of(lookup), PICK_PORT,
                               listener, lookup->steer_config->answers, lookup->rng, picks);
     for (size_t i = 0; i < count; i++) {
-        const struct chart_node *node = &chart->nodes[picks[i].node];
+        const struct node_table_node *node = &node_table->nodes[picks[i].node];
         struct dns_response_service service = {.priority = picks[i].priority,
                                                .weight = picks[i].weight,
-                                               .port = chart_port(node, listener)->port,
+                                               .port =
+                                                   node_table_port(node, listener)->port,
                                                .target = lookup->steer_config->zone};
         if (domain_prepend(&service.target, slice_from_string(node->name)))
             dns_response_service(lookup->reply, &lookup->dns_query->name,
@@ -112,11 +114,11 @@ static void nameservers(const struct lookup *lookup)
     for (size_t i = 0; i < steer_config->nameserver_count; i++)
         dns_response_nameserver(lookup->reply, &steer_config->zone, STEADY_TTL_S,
                                 &steer_config->nameservers[i]);
-    for (size_t i = 0; steer_config->nameserver_count == 0 && i < lookup->chart->count;
+    for (size_t i = 0; steer_config->nameserver_count == 0 && i < lookup->node_table->count;
          i++) {
         struct domain server = steer_config->zone;
-        if (lookup->chart->nodes[i].has_dns && told < STEER_CONFIG_NAMESERVERS &&
-            domain_prepend(&server, slice_from_string(lookup->chart->nodes[i].name)))
+        if (lookup->node_table->nodes[i].has_dns && told < STEER_CONFIG_NAMESERVERS &&
+            domain_prepend(&server, slice_from_string(lookup->node_table->nodes[i].name)))
             told += dns_response_nameserver(lookup->reply, &steer_config->zone,
                                             STEADY_TTL_S, &server);
     }
@@ -128,8 +130,9 @@ static void answering_nodes(const struct lookup *lookup)
     unsigned told = 0;
 
     for (int heard = 1; heard >= 0 && told == 0; heard--) {
-        for (size_t i = 0; i < lookup->chart->count && told < SERVER_ADDRESSES_MAX; i++) {
-            const struct chart_node *node = &lookup->chart->nodes[i];
+        for (size_t i = 0; i < lookup->node_table->count && told < SERVER_ADDRESSES_MAX;
+             i++) {
+            const struct node_table_node *node = &lookup->node_table->nodes[i];
             if (!node->has_dns || node->is_heard < heard)
                 continue;
             node_addresses(lookup, node);
@@ -165,8 +168,8 @@ static bool service_name(const struct lookup *lookup, struct slice label)
 
     if (label.size < 2 || label.data[0] != '_')
         return false;
-    for (size_t i = 0; i < lookup->chart->count; i++) {
-        if (chart_port(&lookup->chart->nodes[i], listener) != NULL) {
+    for (size_t i = 0; i < lookup->node_table->count; i++) {
+        if (node_table_port(&lookup->node_table->nodes[i], listener) != NULL) {
             if (lookup->dns_query->type == TYPE_SRV)
                 services(lookup, listener);
             return true;
@@ -186,16 +189,16 @@ static bool is_nameserver(const struct lookup *lookup)
 /* False: there is no such name. */
 static bool below(const struct lookup *lookup)
 {
-    const struct chart *chart = lookup->chart;
+    const struct node_table *node_table = lookup->node_table;
     struct domain rest, zone;
     struct slice label, next;
 
     domain_split(&lookup->dns_query->name, &label, &rest);
     if (domain_equal(&rest, &lookup->steer_config->zone)) {
-        for (size_t i = 0; i < chart->count; i++) {
-            if (slice_equal(slice_from_string(chart->nodes[i].name), label)) {
+        for (size_t i = 0; i < node_table->count; i++) {
+            if (slice_equal(slice_from_string(node_table->nodes[i].name), label)) {
                 if (wants_address(lookup))
-                    node_addresses(lookup, &chart->nodes[i]);
+                    node_addresses(lookup, &node_table->nodes[i]);
                 return true;
             }
         }
@@ -253,14 +256,14 @@ static size_t answer(const struct lookup *lookup, enum zone_result *ret_result)
     return dns_response_end(reply, exists ? DNS_RESPONSE_FINE : DNS_RESPONSE_NO_NAME, true);
 }
 
-size_t zone_answer(const struct steer_config *steer_config, const struct chart *chart,
-                   const struct zone_call *call, struct rng *rng, uint8_t *out,
-                   enum zone_result *ret_result)
+size_t zone_answer(const struct steer_config *steer_config,
+                   const struct node_table *node_table, const struct zone_call *call,
+                   struct rng *rng, uint8_t *out, enum zone_result *ret_result)
 {
     struct dns_query dns_query;
     struct dns_response reply;
     const struct lookup lookup = {.steer_config = steer_config,
-                                  .chart = chart,
+                                  .node_table = node_table,
                                   .call = call,
                                   .dns_query = &dns_query,
                                   .reply = &reply,
@@ -285,7 +288,7 @@ size_t zone_answer(const struct steer_config *steer_config, const struct chart *
                       ? DNS_RESPONSE_DATAGRAM_MAX
                       : dns_query.room_bytes;
     dns_response_begin(&reply, call->message, &dns_query, out, room);
-    if (steer_config == NULL || chart->count == 0) {
+    if (steer_config == NULL || node_table->count == 0) {
         *ret_result = ZONE_FAILED;
         return dns_response_end(&reply, DNS_RESPONSE_FAILED, false);
     }

@@ -38,8 +38,8 @@ struct zone_call {
 
 /* `steer_config` is NULL until one is built. `out` holds ZONE_REPLY_BYTES. Returns the size
  * of the response; 0: send nothing. */
-size_t zone_answer(const struct steer_config *steer_config, const struct chart *chart,
-                   const struct zone_call *call, struct rng *rng, uint8_t *out,
-                   enum zone_result *ret_result);
+size_t zone_answer(const struct steer_config *steer_config,
+                   const struct node_table *node_table, const struct zone_call *call,
+                   struct rng *rng, uint8_t *out, enum zone_result *ret_result);
 
 #endif

@@ -172,7 +172,7 @@ enum result bans_mark_get(struct txn *txn, struct bans_mark *ret_mark)
     return unpack_done(&in) ? GW_OK : GW_DAMAGED;
 }
 
-static enum result mark_put(struct command_call *call, const struct bans_mark *mark)
+static enum result mark_put(struct command_context *call, const struct bans_mark *mark)
 {
     struct buffer out;
     enum result result = GW_NO_MEMORY;
@@ -191,7 +191,7 @@ static enum result mark_put(struct command_call *call, const struct bans_mark *m
 /* ---- inputs of an entry ---- */
 
 struct input {
-    struct command_call *call;
+    struct command_context *call;
     struct bans_mark mark;
     uint64_t nodes[NODES_LIMIT];
     size_t node_count;
@@ -266,7 +266,7 @@ static bool is_milder(const struct ban_act *act, const struct record *old, uint6
 static enum result begin(struct input *input, const struct ban_act *act, struct slice key,
                          bool is_alone)
 {
-    struct command_call *call = input->call;
+    struct command_context *call = input->call;
     const uint64_t now_ms = call->state->now_ms;
     const struct cidr *never = spared(input, &act->about.client);
     struct record old;
@@ -376,7 +376,7 @@ static enum result act_all(struct input *input, const struct ban_act *acts, size
     return result == GW_OK ? note(input, acts[0].why) : result;
 }
 
-enum result bans_apply(struct command_call *call)
+enum result bans_apply(struct command_context *call)
 {
     struct ban_act *acts = calloc(BANS_BATCH, sizeof *acts);
     struct input input = {.call = call};
@@ -415,7 +415,7 @@ static bool find_due(void *owner, struct slice key, const struct record *record)
     return true;
 }
 
-enum result bans_tick(struct command_call *call)
+enum result bans_tick(struct command_context *call)
 {
     struct ending ending = {.now_ms = call->state->now_ms};
     struct bans_mark mark;

@@ -59,8 +59,8 @@ bool bans_encode(struct buffer *out, const struct command_header *header,
 /* Applies COMMAND_BAN. For an entry with a single action the result is GW_CONFLICT if the
  * evidence is insufficient or the address overlaps neverBan, GW_NOT_FOUND if there is no
  * ban to lift, and GW_LIMIT if there are too many bans. */
-enum result bans_apply(struct command_call *call);
+enum result bans_apply(struct command_context *call);
 /* Removes the expired bans. Called for COMMAND_TICK. */
-enum result bans_tick(struct command_call *call);
+enum result bans_tick(struct command_context *call);
 
 #endif

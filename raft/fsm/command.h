@@ -54,23 +54,24 @@ struct command_actor {
 struct command_actor command_actor(struct slice actor);
 
 /* The context in which one command is applied. */
-struct command_call {
+struct command_context {
     struct txn *txn;
     uint64_t index;
     const struct command_header *header;
     struct slice body;
-    struct record_state *state;  /* to be changed by the command: revision, conf_sequence */
-    struct store_answer *answer; /* out */
-    struct buffer *detail;       /* out: becomes the detail of `answer` */
-    uint64_t format;             /* stored: store/format.h */
-    bool is_told;                /* an event was recorded: raft/fsm/events.h */
+    struct record_state *state; /* to be changed by the command: revision, conf_sequence */
+    struct store_apply_result *answer; /* out */
+    struct buffer *detail;             /* out: becomes the detail of `answer` */
+    uint64_t format;                   /* stored: store/format.h */
+    bool is_told;                      /* an event was recorded: raft/fsm/events.h */
 };
 struct command_type {
     uint32_t number;
     const char *name;
     bool configuration; /* advances the revision if it changed something */
-    enum result (*apply)(struct command_call *call); /* GW_OK, or GW_IO/GW_DAMAGED: halts */
-    uint64_t since; /* the first stored format that allows it; 0: all */
+    enum result (*apply)(
+        struct command_context *call); /* GW_OK, or GW_IO/GW_DAMAGED: halts */
+    uint64_t since;                    /* the first stored format that allows it; 0: all */
 };
 
 /* Transaction: expected sequence, optional if_revision, then items. */

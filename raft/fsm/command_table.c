@@ -24,7 +24,7 @@
 /* --- nodes --- */
 
 /* `name` and `region` must be copies or point into the command. */
-static enum result note_member(struct command_call *call, struct slice name,
+static enum result note_member(struct command_context *call, struct slice name,
                                struct slice region, const char *what)
 {
     char object[NODE_NAME_LIMIT + 8];
@@ -61,7 +61,7 @@ static bool match_duplicate(void *owner, struct slice key, const struct record *
 
 /* Writes a rejection if another node has the same name or address, and reports that in
  * *ret_has_twin. */
-static enum result refuse_duplicate(struct command_call *call,
+static enum result refuse_duplicate(struct command_context *call,
                                     const struct node_record *node, bool *ret_has_twin)
 {
     struct twin_search search = {.node = node};
@@ -106,7 +106,7 @@ static enum result region_is_known(struct txn *txn, struct slice region, bool *r
     return result == GW_NOT_FOUND ? GW_OK : result;
 }
 
-static enum result put_node(struct command_call *call, const struct node_record *node)
+static enum result put_node(struct command_context *call, const struct node_record *node)
 {
     char key[NODE_KEY_SIZE];
     struct buffer out;
@@ -121,7 +121,7 @@ static enum result put_node(struct command_call *call, const struct node_record 
     return result;
 }
 
-static enum result put_token(struct command_call *call, const struct token_record *token)
+static enum result put_token(struct command_context *call, const struct token_record *token)
 {
     char key[TOKEN_ID_LIMIT + 8];
     struct buffer out;
@@ -148,7 +148,7 @@ static bool node_is_valid(const struct node_record *node)
            (node->role.size == 0 || node_role_is_known(node->role));
 }
 
-static enum result apply_cluster_create(struct command_call *call)
+static enum result apply_cluster_create(struct command_context *call)
 {
     struct unpack in = unpack_init(call->body);
     struct cluster_record cluster;
@@ -188,7 +188,7 @@ static enum result apply_cluster_create(struct command_call *call)
 }
 
 /* The node that `node` replaces must exist under the same name. */
-static enum result refuse_replacing(struct command_call *call,
+static enum result refuse_replacing(struct command_context *call,
                                     const struct node_record *node, bool *ret_refused)
 {
     struct record record;
@@ -226,7 +226,7 @@ static bool match_former(void *owner, struct slice key, const struct record *rec
 }
 
 /* Drops the record of an excluded node with this name, which has rejoined with a new id. */
-static enum result forget_former(struct command_call *call, struct slice name)
+static enum result forget_former(struct command_context *call, struct slice name)
 {
     struct former_search search = {.name = name};
     char key[NODE_KEY_SIZE];
@@ -247,7 +247,7 @@ struct inheritance {
 
 /* The predecessor is the node that is replaced, or one that a recovery left behind. If the
  * cluster has forgotten it, the joiner may only ask to stay a witness or a stand-by. */
-static enum result read_inheritance(struct command_call *call,
+static enum result read_inheritance(struct command_context *call,
                                     const struct node_record *node,
                                     struct inheritance *inheritance)
 {
@@ -276,7 +276,7 @@ static enum result read_inheritance(struct command_call *call,
     return GW_OK;
 }
 
-static enum result apply_node_join(struct command_call *call)
+static enum result apply_node_join(struct command_context *call)
 {
     struct unpack in = unpack_init(call->body);
     struct slice token_id, hash, node_bytes;
@@ -356,7 +356,7 @@ static enum result apply_node_join(struct command_call *call)
     return result;
 }
 
-static enum result apply_node_update(struct command_call *call)
+static enum result apply_node_update(struct command_context *call)
 {
     struct unpack in = unpack_init(call->body);
     struct node_record node, old;
@@ -416,7 +416,7 @@ static enum result apply_node_update(struct command_call *call)
     return result;
 }
 
-static enum result apply_node_remove(struct command_call *call)
+static enum result apply_node_remove(struct command_context *call)
 {
     struct unpack in = unpack_init(call->body);
     struct node_record node;
@@ -450,7 +450,7 @@ static enum result apply_node_remove(struct command_call *call)
 
 /* --- tokens --- */
 
-static enum result apply_token_put(struct command_call *call)
+static enum result apply_token_put(struct command_context *call)
 {
     struct unpack in = unpack_init(call->body);
     struct token_record token;
@@ -469,7 +469,7 @@ static enum result apply_token_put(struct command_call *call)
     return result == GW_NOT_FOUND ? put_token(call, &token) : result;
 }
 
-static enum result apply_token_delete(struct command_call *call)
+static enum result apply_token_delete(struct command_context *call)
 {
     struct unpack in = unpack_init(call->body);
     struct token_record token;
@@ -501,7 +501,7 @@ static enum result apply_token_delete(struct command_call *call)
     return result;
 }
 
-static enum result apply_tick(struct command_call *call)
+static enum result apply_tick(struct command_context *call)
 {
     if (!slice_is_empty(call->body))
         return command_malformed(call);

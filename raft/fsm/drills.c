@@ -199,7 +199,7 @@ static struct slice key_of(struct slice id, char *out)
     return slice_of(out, (size_t)size);
 }
 
-static enum result put(struct command_call *call, struct slice id,
+static enum result put(struct command_context *call, struct slice id,
                        const struct drill_record *record)
 {
     char key[KEY_SIZE];
@@ -241,7 +241,7 @@ static bool look(void *owner, struct slice key, const struct record *record)
     return true;
 }
 
-static enum result note(struct command_call *call, struct slice id,
+static enum result note(struct command_context *call, struct slice id,
                         const struct drill_record *record, const char *value,
                         const char *message)
 {
@@ -263,7 +263,7 @@ size_t drill_faults_limit(uint64_t format)
     return format < DRILL_MANY_FORMAT ? DRILL_FAULTS_FEW : DRILL_FAULTS_MAX;
 }
 
-static enum result put_faults(struct command_call *call, const struct drill_act *act)
+static enum result put_faults(struct command_context *call, const struct drill_act *act)
 {
     enum result result = GW_OK;
 
@@ -276,7 +276,7 @@ static enum result put_faults(struct command_call *call, const struct drill_act 
     return result;
 }
 
-static enum result take_back(struct command_call *call, struct slice id,
+static enum result take_back(struct command_context *call, struct slice id,
                              const struct drill_record *record)
 {
     struct regions regions;
@@ -297,7 +297,7 @@ static enum result take_back(struct command_call *call, struct slice id,
 
 /* ---- actions ---- */
 
-static enum result begin(struct command_call *call, struct drill_act *act)
+static enum result begin(struct command_context *call, struct drill_act *act)
 {
     static const char no_marks[DRILL_MARK_BYTES];
     struct search search = {0};
@@ -312,7 +312,7 @@ static enum result begin(struct command_call *call, struct drill_act *act)
                               "abort %s",
                               search.busy_id, search.busy_id);
     if (act->evacuation.size > 0) {
-        struct command_call order = *call;
+        struct command_context order = *call;
         order.body = act->evacuation;
         result = regions_apply(&order); /* a rejection goes into the shared result */
         if (result != GW_OK || call->answer->result != GW_OK)
@@ -335,7 +335,7 @@ static enum result begin(struct command_call *call, struct drill_act *act)
 }
 
 /* `record` points into a copy. */
-static enum result go_on(struct command_call *call, const struct drill_act *act,
+static enum result go_on(struct command_context *call, const struct drill_act *act,
                          struct drill_record *record)
 {
     char marks[DRILL_MARK_BYTES] = {0};
@@ -372,7 +372,7 @@ static enum result go_on(struct command_call *call, const struct drill_act *act,
     return result == GW_OK ? note(call, act->id, record, what, why) : result;
 }
 
-enum result drill_apply(struct command_call *call)
+enum result drill_apply(struct command_context *call)
 {
     struct drill_act *act = malloc(sizeof *act);
     struct drill_record drill;

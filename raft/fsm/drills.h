@@ -66,6 +66,6 @@ bool drill_encode(struct buffer *out, const struct command_header *header,
                   const struct drill_act *act);
 /* Applies COMMAND_DRILL. The result is GW_CONFLICT if another drill is running or this one
  * has ended, and GW_NOT_FOUND if it does not exist. */
-enum result drill_apply(struct command_call *call);
+enum result drill_apply(struct command_context *call);
 
 #endif

@@ -68,7 +68,7 @@ static enum result mark_get(struct txn *txn, struct events_mark *ret_mark)
     return unpack_done(&in) ? GW_OK : GW_DAMAGED;
 }
 
-static enum result mark_put(struct command_call *call, const struct events_mark *mark)
+static enum result mark_put(struct command_context *call, const struct events_mark *mark)
 {
     struct buffer out;
     enum result result = GW_NO_MEMORY;
@@ -85,7 +85,7 @@ static enum result mark_put(struct command_call *call, const struct events_mark 
     return result;
 }
 
-enum result events_configured(struct command_call *call)
+enum result events_configured(struct command_context *call)
 {
     struct events_mark mark;
     struct retention retention;
@@ -178,7 +178,7 @@ enum result event_get(struct txn *txn, uint64_t id, struct event *ret_event)
     return GW_OK;
 }
 
-enum result events_note(struct command_call *call, const struct event *event)
+enum result events_note(struct command_context *call, const struct event *event)
 {
     struct event noted = *event;
     struct events_mark mark;
@@ -214,7 +214,7 @@ enum result events_note(struct command_call *call, const struct event *event)
     return mark_put(call, &mark);
 }
 
-enum result events_audit(struct command_call *call)
+enum result events_audit(struct command_context *call)
 {
     const struct command_actor actor = command_actor(call->header->actor);
 
@@ -238,7 +238,7 @@ bool event_encode(struct buffer *out, const struct command_header *header,
     return !out->failed;
 }
 
-enum result event_apply(struct command_call *call)
+enum result event_apply(struct command_context *call)
 {
     struct event event;
 

@@ -50,17 +50,17 @@ struct event {
 
 /* Records an event while a command is applied. Its texts must not point into pages that the
  * command has written since it read them. */
-enum result events_note(struct command_call *call, const struct event *event);
+enum result events_note(struct command_context *call, const struct event *event);
 /* Records an audit event (actor, source address and request) for a user's command that
  * produced no other event. */
-enum result events_audit(struct command_call *call);
+enum result events_audit(struct command_context *call);
 /* Updates the number of events to keep, after the Cluster resource may have changed. */
-enum result events_configured(struct command_call *call);
+enum result events_configured(struct command_context *call);
 
 /* COMMAND_EVENT of the state machine's table. */
 bool event_encode(struct buffer *out, const struct command_header *header,
                   const struct event *event);
-enum result event_apply(struct command_call *call);
+enum result event_apply(struct command_context *call);
 
 /* "breaker-open". */
 const char *event_type_name(enum event_type type);

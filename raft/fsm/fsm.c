@@ -22,17 +22,17 @@ static const struct command_type *type_of(const struct fsm *fsm, uint32_t number
 
 static enum result run(const struct fsm *fsm, struct txn *txn, uint64_t index,
                        const struct command_header *header, struct slice body,
-                       struct record_state *state, struct store_answer *answer)
+                       struct record_state *state, struct store_apply_result *answer)
 {
     const struct command_type *type = type_of(fsm, header->number);
     struct buffer detail;
-    struct command_call call = {.txn = txn,
-                                .index = index,
-                                .header = header,
-                                .body = body,
-                                .state = state,
-                                .answer = answer,
-                                .detail = &detail};
+    struct command_context call = {.txn = txn,
+                                   .index = index,
+                                   .header = header,
+                                   .body = body,
+                                   .state = state,
+                                   .answer = answer,
+                                   .detail = &detail};
     uint64_t revision = state->revision;
     enum result result = format_get(txn, &call.format);
 
@@ -40,7 +40,7 @@ static enum result run(const struct fsm *fsm, struct txn *txn, uint64_t index,
         return result;
     /* An older version treats an unknown command as malformed. All members must agree, so
      * this version does the same until the stored format allows the command. */
-    if (type == NULL || type->since > format_spoken ||
+    if (type == NULL || type->since > format_supported ||
         (type->since > call.format && type->number != COMMAND_FORMAT)) {
         answer->result = GW_MALFORMED;
         return GW_OK;
@@ -63,7 +63,7 @@ static enum result run(const struct fsm *fsm, struct txn *txn, uint64_t index,
 }
 
 enum result fsm_apply(void *owner, struct txn *txn, uint64_t index, struct slice entry,
-                      struct store_answer *answer)
+                      struct store_apply_result *answer)
 {
     const struct fsm *fsm = owner;
     struct record_state state;
@@ -74,14 +74,14 @@ enum result fsm_apply(void *owner, struct txn *txn, uint64_t index, struct slice
 
     if (result != GW_OK)
         return result;
-    *answer = (struct store_answer){.result = GW_OK, .revision = state.revision};
+    *answer = (struct store_apply_result){.result = GW_OK, .revision = state.revision};
     if (!command_decode(entry, &header, &body)) {
         answer->result = GW_MALFORMED;
         goto done;
     }
     if (header.stamp_ms > state.now_ms)
         state.now_ms = header.stamp_ms;
-    bool has_session = header.client.size > 0 && !GW_PLANTED("session-lost");
+    bool has_session = header.client.size > 0 && !GW_INJECTED_BUG("session-lost");
     if (header.number != COMMAND_TICK)
         result = session_expire(txn, state.now_ms);
     if (result == GW_OK && has_session)

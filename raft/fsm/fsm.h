@@ -22,7 +22,7 @@ struct fsm {
 
 /* `owner` is a struct fsm. See store_apply_fn. */
 enum result fsm_apply(void *owner, struct txn *txn, uint64_t index, struct slice entry,
-                      struct store_answer *answer);
+                      struct store_apply_result *answer);
 
 /* The commands every cluster has: transactions, nodes, tokens, ticks. */
 extern const struct command_type cluster_commands[];

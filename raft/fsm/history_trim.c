@@ -14,7 +14,7 @@ bool history_trim_encode(struct buffer *out, const struct command_header *header
     return !out->failed;
 }
 
-enum result history_trim_apply(struct command_call *call)
+enum result history_trim_apply(struct command_context *call)
 {
     struct unpack in = unpack_init(call->body);
 

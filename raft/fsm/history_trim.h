@@ -11,7 +11,7 @@
 
 bool history_trim_encode(struct buffer *out, const struct command_header *header,
                          uint64_t keep_bytes);
-enum result history_trim_apply(struct command_call *call);
+enum result history_trim_apply(struct command_context *call);
 /* Whether the history is larger than `bytes` and has an entry that may be dropped. */
 bool history_trim_is_useful(struct env *env, uint64_t bytes);
 

@@ -28,7 +28,7 @@ enum result quotas_get(struct txn *txn, struct quota_record *ret_record)
     return quota_record_unpack(record.value, ret_record) ? GW_OK : GW_DAMAGED;
 }
 
-enum result quotas_apply(struct command_call *call)
+enum result quotas_apply(struct command_context *call)
 {
     struct quota_record next, before;
 

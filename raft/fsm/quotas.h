@@ -16,7 +16,7 @@
 bool quotas_encode(struct buffer *out, const struct command_header *header,
                    const struct quota_record *record);
 /* COMMAND_QUOTA of the state machine's table. */
-enum result quotas_apply(struct command_call *call);
+enum result quotas_apply(struct command_context *call);
 /* Returns a record with version 0 if none is stored. */
 enum result quotas_get(struct txn *txn, struct quota_record *ret_record);
 

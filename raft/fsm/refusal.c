@@ -6,7 +6,7 @@
 
 /* Refusal and event texts in this file are replicated state: see raft/fsm/refusal.h. */
 
-enum result command_refuse_keys(struct command_call *call, enum result why,
+enum result command_refuse_keys(struct command_context *call, enum result why,
                                 const char *text, struct command_detail *detail)
 {
     call->answer->result = why;
@@ -15,8 +15,8 @@ enum result command_refuse_keys(struct command_call *call, enum result why,
     return GW_OK;
 }
 
-enum result command_refuse(struct command_call *call, enum result why, const char *format,
-                           ...)
+enum result command_refuse(struct command_context *call, enum result why,
+                           const char *format, ...)
 {
     struct command_detail detail = {0};
     char text[512];
@@ -28,7 +28,7 @@ enum result command_refuse(struct command_call *call, enum result why, const cha
     return command_refuse_keys(call, why, text, &detail);
 }
 
-enum result command_malformed(struct command_call *call)
+enum result command_malformed(struct command_context *call)
 {
     return command_refuse(call, GW_MALFORMED, "the command does not decode");
 }

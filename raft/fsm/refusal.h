@@ -9,11 +9,11 @@
 
 #include "raft/fsm/fsm.h"
 
-enum result command_refuse(struct command_call *call, enum result why, const char *format,
-                           ...) __attribute__((format(printf, 3, 4)));
+enum result command_refuse(struct command_context *call, enum result why,
+                           const char *format, ...) __attribute__((format(printf, 3, 4)));
 /* Like command_refuse, with the keys in `detail`. Sets the text of `detail`. */
-enum result command_refuse_keys(struct command_call *call, enum result why,
+enum result command_refuse_keys(struct command_context *call, enum result why,
                                 const char *text, struct command_detail *detail);
-enum result command_malformed(struct command_call *call);
+enum result command_malformed(struct command_context *call);
 
 #endif

@@ -37,7 +37,7 @@ enum result regions_get(struct txn *txn, struct regions *ret_regions)
 }
 
 /* Writes only if something changed. */
-enum result regions_put(struct command_call *call, struct regions *regions)
+enum result regions_put(struct command_context *call, struct regions *regions)
 {
     struct record record;
     struct buffer out;
@@ -67,13 +67,13 @@ enum result regions_put(struct command_call *call, struct regions *regions)
 }
 
 /* Records one event for each region whose phase changed. */
-static enum result note_changes(struct command_call *call, const struct region_act *act,
+static enum result note_changes(struct command_context *call, const struct region_act *act,
                                 const struct regions *before, const struct regions *after)
 {
     enum result result = GW_OK;
 
     for (uint32_t i = 0; result == GW_OK && i < act->observation_count; i++) {
-        struct slice name = act->sights[i].name;
+        struct slice name = act->observations[i].name;
         const struct region *region = regions_find(after, name);
         char object[REGION_NAME_SIZE + 8];
         if (region == NULL || regions_phase(before, name) == region->phase)
@@ -92,7 +92,7 @@ static enum result note_changes(struct command_call *call, const struct region_a
     return result;
 }
 
-enum result regions_apply(struct command_call *call)
+enum result regions_apply(struct command_context *call)
 {
     struct region_act act;
     struct regions regions, before;
@@ -108,12 +108,12 @@ enum result regions_apply(struct command_call *call)
     act.rules.keeps_orders = call->format >= REGIONS_FORMAT_KEEPS_ORDERS;
     if (act.has_order) {
         act.order.counts_the_unwell = call->format < FORMAT_WELL_RECEIVERS;
-        result = regions_order(&regions, &act.order, act.sights, act.observation_count,
-                               now_ms, &err);
+        result = regions_order(&regions, &act.order, act.observations,
+                               act.observation_count, now_ms, &err);
         if (result != GW_OK)
             return command_refuse(call, result, "%s", err.text);
     }
-    regions_decide(&regions, &act.rules, act.sights, act.observation_count, now_ms);
+    regions_decide(&regions, &act.rules, act.observations, act.observation_count, now_ms);
     result = regions_put(call, &regions);
     return result == GW_OK ? note_changes(call, &act, &before, &regions) : result;
 }

@@ -19,10 +19,10 @@
 bool region_act_encode(struct buffer *out, const struct command_header *header,
                        const struct region_act *act);
 /* COMMAND_REGIONS of the state machine's table. */
-enum result regions_apply(struct command_call *call);
+enum result regions_apply(struct command_context *call);
 /* Returns an empty list if no record is stored. */
 enum result regions_get(struct txn *txn, struct regions *ret_regions);
 /* Stores the regions within another command's entry. Changed regions get its index. */
-enum result regions_put(struct command_call *call, struct regions *regions);
+enum result regions_put(struct command_context *call, struct regions *regions);
 
 #endif

@@ -31,7 +31,7 @@ static struct slice time_key(uint64_t time_ms, struct slice client,
 
 struct session {
     uint64_t sequence, time_ms;
-    struct store_answer answer; /* detail borrowed */
+    struct store_apply_result answer; /* detail borrowed */
 };
 
 static enum result session_get(struct txn *txn, struct slice client,
@@ -48,7 +48,7 @@ static enum result session_get(struct txn *txn, struct slice client,
     unpack_array(&in, 6);
     session->sequence = unpack_u64(&in);
     session->time_ms = unpack_u64(&in);
-    session->answer = (struct store_answer){0};
+    session->answer = (struct store_apply_result){0};
     session->answer.result = (enum result)unpack_u64_max(&in, GW_RESULT_COUNT - 1);
     session->answer.revision = unpack_u64(&in);
     session->answer.configuration = unpack_bool(&in);
@@ -110,7 +110,7 @@ enum result session_is_known(struct txn *txn, struct slice client, bool *ret_is_
 
 enum result session_check(struct txn *txn, struct slice client, uint64_t sequence,
                           uint64_t now_ms, enum session_verdict *ret_verdict,
-                          struct store_answer *answer)
+                          struct store_apply_result *answer)
 {
     struct session session;
     enum result result = session_get(txn, client, &session);
@@ -148,7 +148,7 @@ enum result session_check(struct txn *txn, struct slice client, uint64_t sequenc
 }
 
 enum result session_record(struct txn *txn, struct slice client, uint64_t sequence,
-                           uint64_t now_ms, const struct store_answer *answer)
+                           uint64_t now_ms, const struct store_apply_result *answer)
 {
     char by_client[1 + CLIENT_SIZE], by_time[9 + CLIENT_SIZE];
     struct session old;

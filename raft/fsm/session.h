@@ -20,10 +20,10 @@ enum result session_expire(struct txn *txn, uint64_t now_ms);
 /* `answer->detail` is malloc'd. */
 enum result session_check(struct txn *txn, struct slice client, uint64_t sequence,
                           uint64_t now_ms, enum session_verdict *ret_verdict,
-                          struct store_answer *answer);
+                          struct store_apply_result *answer);
 /* Whether the client has a session. Read-only; any thread. */
 enum result session_is_known(struct txn *txn, struct slice client, bool *ret_is_known);
 enum result session_record(struct txn *txn, struct slice client, uint64_t sequence,
-                           uint64_t now_ms, const struct store_answer *answer);
+                           uint64_t now_ms, const struct store_apply_result *answer);
 
 #endif

@@ -67,7 +67,7 @@ static bool read_items(struct slice body, struct system_item *items, uint32_t *r
     return count > 0 && unpack_done(&in);
 }
 
-enum result system_apply(struct command_call *call)
+enum result system_apply(struct command_context *call)
 {
     struct system_item items[SYSTEM_ITEMS_MAX] = {0};
     enum result result = GW_OK;
@@ -109,7 +109,7 @@ bool format_encode(struct buffer *out, const struct command_header *header, uint
     return !out->failed;
 }
 
-enum result format_apply(struct command_call *call)
+enum result format_apply(struct command_context *call)
 {
     struct unpack in = unpack_init(call->body);
 
@@ -119,7 +119,7 @@ enum result format_apply(struct command_call *call)
         return command_malformed(call);
     /* The leader has checked all members. A node that cannot read the format halts rather
      * than diverges. */
-    if (format > format_spoken)
+    if (format > format_supported)
         return GW_DAMAGED;
     return format > call->format ? format_put(call->txn, call->index, format) : GW_OK;
 }

@@ -22,13 +22,13 @@ struct system_item {
 bool system_encode(struct buffer *out, const struct command_header *header,
                    const struct system_item *items, size_t count);
 /* COMMAND_SYSTEM of the state machine's table. */
-enum result system_apply(struct command_call *call);
+enum result system_apply(struct command_context *call);
 
 /* Raises the stored format to `format`; lower or equal changes nothing. */
 bool format_encode(struct buffer *out, const struct command_header *header,
                    uint64_t format);
 /* COMMAND_FORMAT, the only one that may be written before its own format is stored. */
-enum result format_apply(struct command_call *call);
+enum result format_apply(struct command_context *call);
 
 /* "_keys": metadata of the cluster key, never the key itself. Keys are named by
  * seal_key_name(). */

@@ -103,7 +103,7 @@ static enum txn_effect txn_effect_of(const struct transaction_item *item,
                : TXN_EFFECT_CHANGES;
 }
 
-static enum result plan_item(struct command_call *call, struct plan *plan, size_t i,
+static enum result plan_item(struct command_context *call, struct plan *plan, size_t i,
                              enum txn_effect *ret_txn_effect, bool *ret_lost)
 {
     const struct transaction_item *item = &plan->items[i];
@@ -120,7 +120,7 @@ static enum result plan_item(struct command_call *call, struct plan *plan, size_
         list_key(&plan->stale, item->key);
     if (has_after && !exists && plan->is_compacted)
         *ret_lost = true;
-    if (item->has_expected && !GW_PLANTED("precondition-skipped") &&
+    if (item->has_expected && !GW_INJECTED_BUG("precondition-skipped") &&
         item->expected_mod_revision != (exists ? record.mod_revision : 0))
         list_key(&plan->failed, item->key);
     *ret_txn_effect = txn_effect_of(item, &record, exists);
@@ -140,7 +140,7 @@ static enum result plan_item(struct command_call *call, struct plan *plan, size_
 }
 
 /* The event names the object, or the number of objects if there are several. */
-static enum result note_event(struct command_call *call, const struct plan *plan,
+static enum result note_event(struct command_context *call, const struct plan *plan,
                               const enum txn_effect *upshots)
 {
     struct event event = {.type = EVENT_CONFIG_APPLIED,
@@ -162,7 +162,7 @@ static enum result note_event(struct command_call *call, const struct plan *plan
     return result == GW_OK ? events_note(call, &event) : result;
 }
 
-static enum result transaction_write(struct command_call *call, struct plan *plan,
+static enum result transaction_write(struct command_context *call, struct plan *plan,
                                      const enum txn_effect *upshots)
 {
     struct buffer entry;
@@ -204,7 +204,7 @@ static enum result transaction_write(struct command_call *call, struct plan *pla
     return result;
 }
 
-enum result transaction_apply(struct command_call *call)
+enum result transaction_apply(struct command_context *call)
 {
     struct plan plan = {0};
     enum txn_effect *upshots = NULL;

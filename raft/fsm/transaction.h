@@ -5,6 +5,6 @@
 
 #include "raft/fsm/fsm.h"
 
-enum result transaction_apply(struct command_call *call);
+enum result transaction_apply(struct command_context *call);
 
 #endif

@@ -29,11 +29,11 @@ void usage_body_pack(struct buffer *out, uint64_t node, uint64_t sequence, uint3
 
 uint64_t usage_body_node(struct slice body)
 {
-    struct wire in;
+    struct unpack_reader in;
     uint64_t node;
 
-    wire_init(&in, body);
-    return wire_open_array(&in, 4) && wire_read_u64(&in, &node) ? node : 0;
+    unpack_reader_init(&in, body);
+    return unpack_open_array(&in, 4) && unpack_read_u64(&in, &node) ? node : 0;
 }
 
 bool usage_encode(struct buffer *out, const struct command_header *header,
@@ -47,20 +47,20 @@ bool usage_encode(struct buffer *out, const struct command_header *header,
     return !out->failed;
 }
 
-static bool decode(const struct command_call *call, struct checkpoint *checkpoint)
+static bool decode(const struct command_context *call, struct checkpoint *checkpoint)
 {
-    struct wire in;
+    struct unpack_reader in;
 
-    wire_init(&in, call->body);
-    return wire_open_array(&in, 4) && wire_read_u64(&in, &checkpoint->node) &&
-           wire_read_u64(&in, &checkpoint->sequence) &&
-           wire_read_u32(&in, &checkpoint->nodes) && checkpoint->nodes > 0 &&
+    unpack_reader_init(&in, call->body);
+    return unpack_open_array(&in, 4) && unpack_read_u64(&in, &checkpoint->node) &&
+           unpack_read_u64(&in, &checkpoint->sequence) &&
+           unpack_read_u32(&in, &checkpoint->nodes) && checkpoint->nodes > 0 &&
            usage_items_read(&in, call->header->wall_ms * NS_IN_MS, checkpoint->items,
                             &checkpoint->count) &&
            in.rest.size == 0;
 }
 
-static enum result put_packed(struct command_call *call, struct slice key,
+static enum result put_packed(struct command_context *call, struct slice key,
                               struct buffer *out)
 {
     enum result result = out->failed
@@ -76,29 +76,30 @@ static enum result put_packed(struct command_call *call, struct slice key,
 enum result usage_mark_get(struct txn *txn, struct usage_mark *ret_mark)
 {
     struct record record;
-    struct wire in;
+    struct unpack_reader in;
     size_t count;
     enum result result = record_get(txn, USAGE_KEY, &record);
 
     *ret_mark = (struct usage_mark){0};
     if (result != GW_OK)
         return result == GW_NOT_FOUND ? GW_OK : result;
-    wire_init(&in, record.value);
-    if (!wire_open_array(&in, 4) || !wire_read_u64(&in, &ret_mark->wall_ms) ||
-        !wire_read_u64(&in, &ret_mark->dropped) || !wire_read_u32(&in, &ret_mark->swept) ||
-        !wire_read_array(&in, &count) || count > USAGE_WRITERS)
+    unpack_reader_init(&in, record.value);
+    if (!unpack_open_array(&in, 4) || !unpack_read_u64(&in, &ret_mark->wall_ms) ||
+        !unpack_read_u64(&in, &ret_mark->dropped) ||
+        !unpack_read_u32(&in, &ret_mark->swept) || !unpack_read_array(&in, &count) ||
+        count > USAGE_WRITERS)
         return GW_DAMAGED;
     for (; ret_mark->writer_count < count; ret_mark->writer_count++) {
         struct usage_writer *writer = &ret_mark->writers[ret_mark->writer_count];
-        if (!wire_open_array(&in, 2) || !wire_read_u64(&in, &writer->node) ||
-            !wire_read_u64(&in, &writer->sequence))
+        if (!unpack_open_array(&in, 2) || !unpack_read_u64(&in, &writer->node) ||
+            !unpack_read_u64(&in, &writer->sequence))
             return GW_DAMAGED;
     }
     ret_mark->changed = record.mod_revision;
     return GW_OK;
 }
 
-static enum result put_mark(struct command_call *call, const struct usage_mark *mark)
+static enum result put_mark(struct command_context *call, const struct usage_mark *mark)
 {
     struct buffer out;
 
@@ -156,7 +157,7 @@ enum result usage_page_get(struct txn *txn, uint32_t number, struct usage_page *
 }
 
 /* Adds the `count` items that `order` names. */
-static enum result update_page(struct command_call *call, struct usage_mark *mark,
+static enum result update_page(struct command_context *call, struct usage_mark *mark,
                                uint32_t number, const struct checkpoint *checkpoint,
                                const uint32_t *order, uint32_t count)
 {
@@ -189,7 +190,7 @@ static int compare_numbers(const void *a, const void *b)
     return (left > right) - (left < right);
 }
 
-static enum result apply_checkpoint(struct command_call *call,
+static enum result apply_checkpoint(struct command_context *call,
                                     struct checkpoint *checkpoint)
 {
     uint32_t *order = checkpoint->order;
@@ -216,7 +217,7 @@ static enum result apply_checkpoint(struct command_call *call,
     return result == GW_OK ? put_mark(call, &mark) : result;
 }
 
-enum result usage_apply(struct command_call *call)
+enum result usage_apply(struct command_context *call)
 {
     struct checkpoint *checkpoint = malloc(sizeof *checkpoint);
 

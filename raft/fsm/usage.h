@@ -41,6 +41,6 @@ uint64_t usage_body_node(struct slice body);
 bool usage_encode(struct buffer *out, const struct command_header *header,
                   struct slice body);
 /* COMMAND_USAGE of the state machine's table. */
-enum result usage_apply(struct command_call *call);
+enum result usage_apply(struct command_context *call);
 
 #endif

@@ -51,7 +51,7 @@ enum result verdicts_changed(struct txn *txn, uint64_t *ret_index)
 /* --- one record --- */
 
 /* Reads the record of a key; all zero where there is none. */
-static enum result load(struct command_call *call, struct slice key,
+static enum result load(struct command_context *call, struct slice key,
                         struct breaker *ret_breaker)
 {
     char name[BREAKER_KEY_SIZE];
@@ -66,7 +66,7 @@ static enum result load(struct command_call *call, struct slice key,
     return result;
 }
 
-static enum result save(struct command_call *call, struct slice key,
+static enum result save(struct command_context *call, struct slice key,
                         const struct breaker *breaker, enum breaker_outcome outcome)
 {
     char name[BREAKER_KEY_SIZE];
@@ -89,7 +89,7 @@ static enum result save(struct command_call *call, struct slice key,
 }
 
 /* Readers use only the record's modRevision; the value is irrelevant. */
-static enum result note_change(struct command_call *call)
+static enum result note_change(struct command_context *call)
 {
     return record_put(call->txn, VERDICTS_KEY, SLICE("\x01"), call->index);
 }
@@ -101,7 +101,7 @@ static bool is_closed(enum breaker_state state)
 
 /* Records an event when the breaker starts to block requests or has fully closed, but not
  * for the steps in between. */
-static enum result note_event(struct command_call *call, struct slice key,
+static enum result note_event(struct command_context *call, struct slice key,
                               const struct breaker *before, const struct breaker *after)
 {
     const bool has_opened = breaker_is_out(after) && !breaker_is_out(before);
@@ -210,7 +210,7 @@ static bool count_ejected(void *owner, struct slice key, const struct record *re
     return true;
 }
 
-static enum result ejected_besides(struct command_call *call,
+static enum result ejected_besides(struct command_context *call,
                                    const struct verdict_key *parts, unsigned *ret_count)
 {
     char prefix[BREAKER_KEY_SIZE];
@@ -223,7 +223,7 @@ static enum result ejected_besides(struct command_call *call,
     return ejected.is_damaged ? GW_DAMAGED : result;
 }
 
-static enum result service_exists(struct command_call *call, struct slice service,
+static enum result service_exists(struct command_context *call, struct slice service,
                                   bool *ret_exists)
 {
     char key[VERDICT_KEY_MAX + 8];
@@ -240,7 +240,7 @@ static enum result service_exists(struct command_call *call, struct slice servic
 
 /* --- the command --- */
 
-static enum result apply_act(struct command_call *call, const struct breaker_act *act,
+static enum result apply_act(struct command_context *call, const struct breaker_act *act,
                              const struct voters *voters, bool *ret_exists,
                              bool *ret_changed)
 {
@@ -262,7 +262,7 @@ static enum result apply_act(struct command_call *call, const struct breaker_act
     /* For a deleted Service, only the result of a probe in flight matters. */
     if (result != GW_OK || (!*ret_exists && act->type != ACT_PROBED))
         return result;
-    if (!is_of_region(voters, act, parts.region) && !GW_PLANTED("verdict-unproven"))
+    if (!is_of_region(voters, act, parts.region) && !GW_INJECTED_BUG("verdict-unproven"))
         return GW_OK;
     for (size_t i = 0; i < voters->count; i++)
         input.region_nodes += may_vote(voters, voters->nodes[i].id, parts.region);
@@ -279,19 +279,19 @@ static enum result apply_act(struct command_call *call, const struct breaker_act
     return result == GW_OK ? note_event(call, act->key, &before, &breaker) : result;
 }
 
-enum result verdicts_apply(struct command_call *call)
+enum result verdicts_apply(struct command_context *call)
 {
     struct voters voters = {.count = 0};
     struct breaker_rules rules;
     struct node_vote votes[VOTES_MAX];
     struct breaker_act act;
-    struct wire in, again;
+    struct unpack_reader in, again;
     size_t count = 0;
     bool exists = true, changed, is_any = false;
     enum result result;
 
-    wire_init(&in, call->body);
-    if (!wire_read_array(&in, &count) || count == 0 || count > VERDICTS_MAX)
+    unpack_reader_init(&in, call->body);
+    if (!unpack_read_array(&in, &count) || count == 0 || count > VERDICTS_MAX)
         return command_malformed(call);
     again = in;
     /* An older program rejects an act of a newer format as malformed. While such a program
@@ -386,7 +386,7 @@ static int by_deadline(const void *a, const void *b)
 typedef enum breaker_outcome (*change_fn)(struct breaker *breaker,
                                           const struct breaker_input *input);
 
-static enum result change_found(struct command_call *call, struct search *search,
+static enum result change_found(struct command_context *call, struct search *search,
                                 change_fn change)
 {
     struct breaker_input input = {.now_ms = call->state->now_ms, .index = call->index};
@@ -411,7 +411,7 @@ static enum result change_found(struct command_call *call, struct search *search
     return result == GW_OK && is_any ? note_change(call) : result;
 }
 
-enum result verdicts_tick(struct command_call *call)
+enum result verdicts_tick(struct command_context *call)
 {
     struct search search = {.now_ms = call->state->now_ms};
     enum result result = record_walk(call->txn, BREAKER_PREFIX, find, &search);
@@ -423,7 +423,7 @@ enum result verdicts_tick(struct command_call *call)
     return change_found(call, &search, breaker_expire);
 }
 
-enum result verdicts_service_changed(struct command_call *call, struct slice service,
+enum result verdicts_service_changed(struct command_context *call, struct slice service,
                                      bool is_deleted)
 {
     char prefix[BREAKER_KEY_SIZE];

@@ -32,13 +32,13 @@ enum result verdicts_changed(struct txn *txn, uint64_t *ret_index);
 /* Applies COMMAND_VERDICTS. For an entry with a single action, such as an operator's, the
  * result is GW_NOT_FOUND if the Service does not exist and GW_CONFLICT if nothing
  * changed. */
-enum result verdicts_apply(struct command_call *call);
+enum result verdicts_apply(struct command_context *call);
 
 /* Processes all due deadlines, ordered by deadline and then key, within another command's
  * entry. */
-enum result verdicts_tick(struct command_call *call);
+enum result verdicts_tick(struct command_context *call);
 /* Updates the verdicts on an edited or deleted Service, within that change's entry. */
-enum result verdicts_service_changed(struct command_call *call, struct slice service,
+enum result verdicts_service_changed(struct command_context *call, struct slice service,
                                      bool is_deleted);
 
 #endif

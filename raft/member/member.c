@@ -16,7 +16,7 @@
 #define STATUS_MAX      (30u << 10)
 #define SMALL_MAP_BYTES (256u << 20)
 
-/* Commands to the member thread. A struct member_call is posted directly. */
+/* Commands to the member thread. A struct member_request is posted directly. */
 enum order_type {
     ORDER_STATUS = 100,
     ORDER_NODES,
@@ -36,7 +36,7 @@ struct order {
     uint64_t visible, format; /* NODES */
     bool is_quarantined;
     bool is_low; /* DISK */
-    struct member_shape shape;
+    struct member_settings shape;
     struct fault_orders faults;
     struct tls_context *server, *client; /* CREDENTIALS, owned references */
     size_t count;
@@ -94,7 +94,7 @@ static void on_turn_end(uv_check_t *check)
 
 /* Store thread, inside the write transaction. */
 static enum result apply(void *owner, struct txn *txn, uint64_t index, struct slice entry,
-                         struct store_answer *answer)
+                         struct store_apply_result *answer)
 {
     struct member *member = owner;
     const uint64_t begun_us = time_monotonic_us();
@@ -110,7 +110,7 @@ static void wake(void *owner)
 {
     struct member *member = owner;
 
-    wakeup_ring(&member->store_wake);
+    wakeup_signal(&member->store_wake);
 }
 
 /* The store thread stops first, so that nothing wakes the loop afterwards. Its completed
@@ -148,8 +148,8 @@ static void on_mail(struct mail *mail, void *owner)
     struct member *member = owner;
     struct member_mail *head = container_of(mail, struct member_mail, mail);
 
-    if (head->type == MEMBER_MAIL_CALL) {
-        struct member_call *call = container_of(head, struct member_call, head);
+    if (head->type == MEMBER_MAIL_REQUEST) {
+        struct member_request *call = container_of(head, struct member_request, head);
         if (member->is_closing) {
             call->result = GW_CLOSED;
             mailbox_post(call->reply_to, &call->head.mail);
@@ -233,7 +233,7 @@ static void order_post(struct member *member, struct order *order)
     order_free(order);
 }
 
-void member_post(struct member *member, struct member_call *call)
+void member_post(struct member *member, struct member_request *call)
 {
     if (mailbox_post(&member->inbox, &call->head.mail))
         return;
@@ -241,8 +241,8 @@ void member_post(struct member *member, struct member_call *call)
     mailbox_post(call->reply_to, &call->head.mail);
 }
 
-void member_answer(struct member *member, struct member_forwarded *forwarded,
-                   struct slice reply)
+void member_reply(struct member *member, struct member_forwarded *forwarded,
+                  struct slice reply)
 {
     struct order *order = order_new(ORDER_ANSWER, 0);
 
@@ -268,8 +268,8 @@ void member_status_set(struct member *member, struct slice status)
 void member_nodes_set(struct member *member, const struct member_node *nodes, size_t count,
                       uint64_t visible, uint64_t format)
 {
-    if (count > MEMBER_PEERS)
-        count = MEMBER_PEERS;
+    if (count > PEER_MAX)
+        count = PEER_MAX;
     struct order *order = order_new(ORDER_NODES, count);
     if (order != NULL) {
         order->count = count;
@@ -319,7 +319,7 @@ void member_faults_set(struct member *member, const struct fault_orders *orders)
     order_post(member, order);
 }
 
-void member_shape_set(struct member *member, const struct member_shape *shape)
+void member_shape_set(struct member *member, const struct member_settings *shape)
 {
     struct order *order = order_new(ORDER_SHAPE, 0);
 
@@ -351,7 +351,7 @@ static enum result open_links(struct member *member, const struct member_options
                               struct error *err)
 {
     struct hello ours = {.protocol = PEER_PROTOCOL,
-                         .format = format_spoken,
+                         .format = format_supported,
                          .stored = options->format,
                          .epoch = options->epoch,
                          .id = options->id};

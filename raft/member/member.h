@@ -25,7 +25,7 @@ struct member;
 struct tls_context;
 
 enum member_mail_type {
-    MEMBER_MAIL_CALL,      /* struct member_call, completed */
+    MEMBER_MAIL_REQUEST,   /* struct member_request, completed */
     MEMBER_MAIL_VIEW,      /* struct member_view: on change and once a second */
     MEMBER_MAIL_FORWARDED, /* struct member_forwarded: reply exactly once */
     MEMBER_MAIL_VISIBLE,   /* struct member_visible: more is committed to the env */
@@ -36,7 +36,7 @@ struct member_mail {
     enum member_mail_type type;
 };
 
-enum member_call_type {
+enum member_request_type {
     MEMBER_PROPOSE, /* payload: encoded command → result, index, revision, reply (the
                        detail) */
     MEMBER_BARRIER, /* → index that a linearizable reader must have visible (leader only) */
@@ -55,9 +55,9 @@ enum member_call_type {
  * for timeout_ms, definitely not executed; GW_AGAIN: this node is the leader and must
  * handle it; GW_UNKNOWN_OUTCOME: the link broke or the timeout expired after the request
  * was sent. */
-struct member_call {
+struct member_request {
     struct member_mail head;
-    enum member_call_type type;
+    enum member_request_type type;
     struct mailbox *reply_to;
     uint64_t to;
     uint64_t timeout_ms;    /* 0: MEMBER_WAIT_MS */
@@ -68,17 +68,18 @@ struct member_call {
     struct buffer reply; /* owned */
     void *owner;         /* the caller's */
 };
-void member_call_init(struct member_call *call, enum member_call_type type,
-                      struct mailbox *reply_to);
-void member_call_deinit(struct member_call *call);
+void member_request_init(struct member_request *call, enum member_request_type type,
+                         struct mailbox *reply_to);
+void member_request_deinit(struct member_request *call);
 
 struct member_peer {
     uint64_t id;
     bool connected;   /* its consensus link is open */
     uint64_t seen_ms; /* instant_monotonic_ms of the last frame; 0: never */
     bool is_cloned;   /* a second process with its identity is being refused */
-    char clone_address[MEMBER_ADDRESS];     /* as that process advertises it */
-    char handshake_failure[MEMBER_FAILURE]; /* a recent one of a dialled link, or empty */
+    char clone_address[PEER_ADDRESS_SIZE]; /* as that process advertises it */
+    char
+        handshake_failure[PEER_FAILURE_SIZE]; /* a recent one of a dialled link, or empty */
     struct slice status; /* its last status, owned by the view; empty: none yet */
 };
 
@@ -93,11 +94,11 @@ struct member_view { /* heap; the receiver frees it */
     struct replica_counters replica_counters;
     struct member_counters counters;
     unsigned peer_count;
-    struct member_peer peers[MEMBER_PEERS];
+    struct member_peer peers[PEER_MAX];
 };
 void member_view_free(struct member_view *view);
 
-struct member_forwarded { /* heap; always return it with member_answer, exactly once */
+struct member_forwarded { /* heap; always return it with member_reply, exactly once */
     struct member_mail head;
     uint64_t from; /* node id; 0: a joining node */
     uint64_t id;
@@ -105,8 +106,8 @@ struct member_forwarded { /* heap; always return it with member_answer, exactly 
     struct buffer payload; /* owned */
 };
 /* Thread-safe. Takes `forwarded`; the reply is copied. */
-void member_answer(struct member *member, struct member_forwarded *forwarded,
-                   struct slice reply);
+void member_reply(struct member *member, struct member_forwarded *forwarded,
+                  struct slice reply);
 
 struct member_visible { /* heap, freed by free() */
     struct member_mail head;
@@ -119,16 +120,16 @@ struct member_relay { /* heap, freed by free() */
 };
 
 /* The raft section of the Cluster resource. */
-struct member_shape {
+struct member_settings {
     struct raft_timeouts_options raft_timeouts;
     struct membership_plan_options membership_plan;
 };
 
 /* A member that `cluster recover` excluded. It is contacted periodically, so that both
  * sides log the epoch mismatch. */
-struct member_former {
+struct member_stale_peer {
     uint64_t id;
-    char address[MEMBER_ADDRESS];
+    char address[PEER_ADDRESS_SIZE];
 };
 
 /* Receives the time that each entry took to apply, on the store thread. `took` may be
@@ -148,13 +149,13 @@ struct member_options {
     struct tls_context *server, *client;      /* of the peer port; shared */
     const char *data_dir; /* holds dumps for peers while they are sent; copied */
     struct env *env;      /* borrowed; the member opens the store over it */
-    const struct member_former *formers; /* copied, MEMBER_PEERS at most */
+    const struct member_stale_peer *formers; /* copied, PEER_MAX at most */
     size_t former_count;
-    const struct slice *seeds; /* peer.seeds; copied, MEMBER_SEEDS at most */
+    const struct slice *seeds; /* peer.seeds; copied, PEER_SEEDS_MAX at most */
     size_t seed_count;
     const struct command_type *commands;
     size_t command_count; /* the FSM's table; ends with number 0 */
-    struct member_shape shape;
+    struct member_settings shape;
     bool is_disk_low;
     uint64_t life; /* the owner's generation; copied into views and forwarded requests */
     struct mailbox *control; /* receives notifications and forwarded requests */
@@ -171,7 +172,7 @@ enum result member_start(struct member *member, struct error *err);
 void member_close(struct member *member);
 
 /* Thread-safe. Takes `call` until it is posted back to its `reply_to` mailbox. */
-void member_post(struct member *member, struct member_call *call);
+void member_post(struct member *member, struct member_request *call);
 /* Thread-safe. Sets this node's status payload (copied, at most 16 KiB). It is sent to
  * every peer on change and once a second. */
 void member_status_set(struct member *member, struct slice status);
@@ -193,7 +194,7 @@ bool member_digest_at(struct member *member, uint64_t index, uint64_t *ret_diges
 /* Thread-safe. Replaces the injected faults; copied. */
 void member_faults_set(struct member *member, const struct fault_orders *orders);
 /* Thread-safe. Replaces the timeouts and the membership options. */
-void member_shape_set(struct member *member, const struct member_shape *shape);
+void member_shape_set(struct member *member, const struct member_settings *shape);
 /* Thread-safe. Sets the node records and the stored format as of index `visible`; copied.
  * They determine the peers to dial and the membership changes. A peer without a record
  * whose id is at most `visible` was removed, and is rejected. */

@@ -26,14 +26,14 @@ struct member {
     struct peers peers;
     struct pending_calls calls;
     struct membership_plan membership_plan;
-    struct member_shape shape;
+    struct member_settings shape;
     struct raft_timeouts raft_timeouts;
     uint64_t round_trip_ms; /* the last that was known; 0: none */
     struct step_down step_down;
     unsigned applied_heartbeat_ms, applied_election_ms,
         applied_handicap; /* last passed to the replica */
-    struct member_node nodes[MEMBER_PEERS];
-    struct member_former formers[MEMBER_PEERS];
+    struct member_node nodes[PEER_MAX];
+    struct member_stale_peer formers[PEER_MAX];
     size_t former_count;
     uint64_t formers_at_ms;
     size_t node_count;

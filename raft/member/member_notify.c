@@ -35,7 +35,7 @@ static void post_view(struct member *member, uint64_t now_ms)
     replica_view(member->replica, &view->replica);
     view->replica_counters = *replica_counters(member->replica);
     view->counters = member->peers.counters;
-    for (size_t i = 0; i < MEMBER_PEERS; i++) {
+    for (size_t i = 0; i < PEER_MAX; i++) {
         struct peer *peer = &member->peers.items[i];
         if (peer->id == 0)
             continue;

@@ -51,7 +51,7 @@ static const char *step_name(const struct membership_plan_change *change)
 static void reconcile_membership(struct member *member, const struct replica_view *view,
                                  uint64_t now_ms)
 {
-    struct membership_plan_node nodes[MEMBER_PEERS];
+    struct membership_plan_node nodes[PEER_MAX];
 
     if (view->state != REPLICA_LEADER) {
         membership_plan_reset(&member->membership_plan);

@@ -11,7 +11,7 @@ struct pending {
     struct list_link link;
     struct wheel_timer timer;
     struct pending_calls *calls;
-    struct member_call *call; /* NULL: completed, but the replica has not replied yet */
+    struct member_request *call; /* NULL: completed, but the replica has not replied yet */
     uint64_t forward_id;
     uint64_t sent_to; /* FORWARD: 0: waits for a leader */
 };
@@ -29,18 +29,18 @@ static uint64_t wall_ms_of(struct slice command)
     return time_wall_ms();
 }
 
-void member_call_init(struct member_call *call, enum member_call_type type,
-                      struct mailbox *reply_to)
+void member_request_init(struct member_request *call, enum member_request_type type,
+                         struct mailbox *reply_to)
 {
     memset(call, 0, sizeof *call);
-    call->head.type = MEMBER_MAIL_CALL;
+    call->head.type = MEMBER_MAIL_REQUEST;
     call->type = type;
     call->reply_to = reply_to;
     buffer_init(&call->payload, MEMBER_PAYLOAD);
     buffer_init(&call->reply, MEMBER_PAYLOAD);
 }
 
-void member_call_deinit(struct member_call *call)
+void member_request_deinit(struct member_request *call)
 {
     buffer_deinit(&call->payload);
     buffer_deinit(&call->reply);
@@ -48,14 +48,14 @@ void member_call_deinit(struct member_call *call)
 
 static void answer(struct pending *pending, enum result result)
 {
-    struct member_call *call = pending->call;
+    struct member_request *call = pending->call;
 
     loop_stop_timer(pending->calls->loop, &pending->timer);
     pending->call = NULL;
     call->result = result;
     /* A closed mailbox has no receiver to take ownership. */
     if (!mailbox_post(call->reply_to, &call->head.mail)) {
-        member_call_deinit(call);
+        member_request_deinit(call);
         free(call);
     }
 }
@@ -101,7 +101,7 @@ void pending_calls_init(struct pending_calls *calls, struct loop *loop,
 static void try_forward(struct pending *pending)
 {
     struct pending_calls *calls = pending->calls;
-    struct member_call *call = pending->call;
+    struct member_request *call = pending->call;
     uint64_t to = call->to;
 
     if (to == 0) {
@@ -123,7 +123,7 @@ static void try_forward(struct pending *pending)
         finish(pending, result);
 }
 
-void pending_calls_take(struct pending_calls *calls, struct member_call *call)
+void pending_calls_take(struct pending_calls *calls, struct member_request *call)
 {
     struct pending *pending = calloc(1, sizeof *pending);
     uint64_t now_ms = loop_now_ms(calls->loop);

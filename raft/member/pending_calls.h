@@ -1,5 +1,5 @@
-/* Pending member requests (struct member_call) and their deadlines. Each is returned to its
- * sender exactly once, whatever the outcome. Member thread only. */
+/* Pending member requests (struct member_request) and their deadlines. Each is returned to
+ * its sender exactly once, whatever the outcome. Member thread only. */
 #ifndef GW_RAFT_MEMBER_PENDING_CALLS_H
 #define GW_RAFT_MEMBER_PENDING_CALLS_H
 
@@ -18,7 +18,7 @@ struct pending_calls {
 void pending_calls_init(struct pending_calls *calls, struct loop *loop,
                         struct replica *replica, struct peers *peers, uint64_t self);
 /* Takes the call. */
-void pending_calls_take(struct pending_calls *calls, struct member_call *call);
+void pending_calls_take(struct pending_calls *calls, struct member_request *call);
 /* Completes a proposal or barrier with the replica's result. */
 void pending_calls_replica_reply(struct pending_calls *calls, void *tag,
                                  const struct replica_reply *reply);

@@ -14,7 +14,7 @@ static uint64_t read_u64(const char *at)
     return value;
 }
 
-bool conf_is_sound(struct slice bytes)
+bool conf_is_valid(struct slice bytes)
 {
     size_t at = 9, voters = 0;
     uint64_t ids[CONF_SERVERS_LIMIT], count;
@@ -59,7 +59,7 @@ bool conf_decode(struct slice bytes, struct raft_configuration *conf)
 {
     struct raft_buffer buffer = {.base = (void *)(uintptr_t)bytes.data, .len = bytes.size};
 
-    return conf_is_sound(bytes) && raft_configuration_decode(&buffer, conf) == 0;
+    return conf_is_valid(bytes) && raft_configuration_decode(&buffer, conf) == 0;
 }
 
 struct slice conf_encode(const struct raft_configuration *conf)

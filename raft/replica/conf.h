@@ -13,7 +13,7 @@
 
 /* Whether libraft can safely decode the bytes: exactly one configuration of 1 to
  * CONF_SERVERS_LIMIT distinct servers, with at least one voter. */
-bool conf_is_sound(struct slice bytes);
+bool conf_is_valid(struct slice bytes);
 /* Checks and decodes; `conf` must not be open. */
 bool conf_decode(struct slice bytes, struct raft_configuration *conf);
 /* malloc'd bytes; data NULL when out of memory. */

@@ -81,39 +81,39 @@ bool is_leading(const struct replica *replica)
     return !replica->is_halted && replica->raft.state == RAFT_LEADER;
 }
 
-struct peer *peer_of(struct replica *replica, uint64_t id)
+struct follower *follower_of(struct replica *replica, uint64_t id)
 {
-    struct peer *peer;
+    struct follower *follower;
 
     for (unsigned i = 0; i < replica->peer_count; i++)
         if (replica->peers[i]->id == id)
             return replica->peers[i];
     if (id == 0 || replica->peer_count == PEERS_LIMIT)
         return NULL;
-    peer = calloc(1, sizeof *peer);
-    if (peer == NULL)
+    follower = calloc(1, sizeof *follower);
+    if (follower == NULL)
         return NULL;
-    peer->id = id;
-    peer->is_up = true; /* until a link reports otherwise */
-    snprintf(peer->address, sizeof peer->address, "%llu", (unsigned long long)id);
-    replica->peers[replica->peer_count++] = peer;
-    return peer;
+    follower->id = id;
+    follower->is_up = true; /* until a link reports otherwise */
+    snprintf(follower->address, sizeof follower->address, "%llu", (unsigned long long)id);
+    replica->peers[replica->peer_count++] = follower;
+    return follower;
 }
 
 /* Forgets a peer that is in no configuration any more. */
 static void forget_strangers(struct replica *replica)
 {
     for (unsigned i = 0; i < replica->peer_count;) {
-        struct peer *peer = replica->peers[i];
+        struct follower *follower = replica->peers[i];
 
         if (replica->peer_count < PEERS_LIMIT / 2 ||
-            conf_find(&replica->raft.configuration, peer->id) != NULL) {
+            conf_find(&replica->raft.configuration, follower->id) != NULL) {
             i++;
             continue;
         }
-        dump_end(replica, peer, false);
-        gather_drop(peer);
-        free(peer);
+        dump_end(replica, follower, false);
+        batch_drop(follower);
+        free(follower);
         replica->peers[i] = replica->peers[--replica->peer_count];
     }
 }
@@ -152,14 +152,14 @@ static void begin_leading(struct replica *replica)
     replica->election_last = raft_last_index(&replica->raft);
     replica->counters.elections++;
     for (unsigned i = 0; i < replica->peer_count; i++) {
-        struct peer *peer = replica->peers[i];
-        dump_end(replica, peer, false);
-        peer->acked_round = 0;
-        peer->sent_commit = 0;
-        peer->acked = (struct store_position){0};
-        peer->is_restored = false;
+        struct follower *follower = replica->peers[i];
+        dump_end(replica, follower, false);
+        follower->acked_round = 0;
+        follower->sent_commit = 0;
+        follower->acked = (struct store_position){0};
+        follower->is_restored = false;
         /* They have just voted for us, or some of them have. */
-        peer->heard_ms = replica->now_ms;
+        follower->heard_ms = replica->now_ms;
     }
 }
 
@@ -285,7 +285,7 @@ void replica_tick(struct replica *replica, uint64_t now_ms)
         if (is_leading(replica))
             read_before_heartbeats(replica); /* libraft's carry the round too */
         restored_before_tick(replica);
-        alone_before_tick(replica);
+        single_voter_before_tick(replica);
         replica->tick(&replica->io);
         LegacyFireCompletedRequests(&replica->raft);
         follow_leadership(replica);
@@ -340,13 +340,13 @@ void replica_completed(struct replica *replica, uint64_t now_ms)
 
 void replica_link(struct replica *replica, uint64_t id, bool up)
 {
-    struct peer *peer = peer_of(replica, id);
+    struct follower *follower = follower_of(replica, id);
 
-    if (peer == NULL)
+    if (follower == NULL)
         return;
-    peer->is_up = up;
+    follower->is_up = up;
     if (up) /* a dump under way goes on from where it was */
-        dump_link_up(replica, peer);
+        dump_link_up(replica, follower);
 }
 
 void replica_halt(struct replica *replica)

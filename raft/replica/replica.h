@@ -57,7 +57,7 @@ struct replica_reply {
     enum result result; /* GW_OK; the command's own error; GW_NOT_LEADER: definitely not
                            applied; GW_UNKNOWN_OUTCOME: may still be applied */
     uint64_t index;
-    struct store_answer answer; /* borrowed during the call */
+    struct store_apply_result answer; /* borrowed during the call */
 };
 typedef void (*replica_reply_fn)(void *owner, void *tag, const struct replica_reply *reply);
 

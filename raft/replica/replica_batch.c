@@ -11,17 +11,17 @@
 #define GATHER_BYTES   (BULK_BYTES - 4096)
 #define GATHER_ENTRIES 4096
 
-void gather_drop(struct peer *peer)
+void batch_drop(struct follower *follower)
 {
-    struct gathered *gathered = &peer->gathered;
+    struct gathered *gathered = &follower->gathered;
 
     buffer_deinit(&gathered->entries);
     gathered->has_append = gathered->has_result = false;
 }
 
-static void flush_append(struct replica *replica, struct peer *peer)
+static void flush_append(struct replica *replica, struct follower *follower)
 {
-    struct gathered *gathered = &peer->gathered;
+    struct gathered *gathered = &follower->gathered;
     struct raft_append_entries *append = &gathered->append;
     struct raft *raft = &replica->raft;
     struct buffer bytes;
@@ -31,21 +31,21 @@ static void flush_append(struct replica *replica, struct peer *peer)
         raft_index commit = raft_commit_index(raft), match;
         if (commit > append->leader_commit)
             append->leader_commit = commit;
-        if (raft_match_index(raft, peer->id, &match) == 0 &&
-            (commit < match ? commit : match) > peer->sent_commit)
-            peer->sent_commit = commit < match ? commit : match;
+        if (raft_match_index(raft, follower->id, &match) == 0 &&
+            (commit < match ? commit : match) > follower->sent_commit)
+            follower->sent_commit = commit < match ? commit : match;
     }
     buffer_init(&bytes, 0);
     if (!gathered->entries.failed && wire_encode_append(&bytes, append, replica->round,
                                                         buffer_slice(&gathered->entries)))
-        send_bytes(replica, peer->id, buffer_slice(&bytes), false);
+        send_bytes(replica, follower->id, buffer_slice(&bytes), false);
     buffer_deinit(&bytes);
     buffer_reset(&gathered->entries);
 }
 
-static void flush_result(struct replica *replica, struct peer *peer)
+static void flush_result(struct replica *replica, struct follower *follower)
 {
-    struct gathered *gathered = &peer->gathered;
+    struct gathered *gathered = &follower->gathered;
     struct wire_message message = {.raft.type = RAFT_APPEND_ENTRIES_RESULT,
                                    .raft.append_entries_result = gathered->result,
                                    .round = gathered->result_round};
@@ -54,16 +54,16 @@ static void flush_result(struct replica *replica, struct peer *peer)
     gathered->has_result = false;
     buffer_init(&bytes, 0);
     if (wire_encode(&bytes, &message))
-        send_bytes(replica, peer->id, buffer_slice(&bytes), false);
+        send_bytes(replica, follower->id, buffer_slice(&bytes), false);
     buffer_deinit(&bytes);
 }
 
-void batch_flush(struct replica *replica, struct peer *peer)
+void batch_flush(struct replica *replica, struct follower *follower)
 {
-    if (peer->gathered.has_append)
-        flush_append(replica, peer);
-    if (peer->gathered.has_result)
-        flush_result(replica, peer);
+    if (follower->gathered.has_append)
+        flush_append(replica, follower);
+    if (follower->gathered.has_result)
+        flush_result(replica, follower);
 }
 
 void replica_flush(struct replica *replica)
@@ -85,10 +85,10 @@ static bool continues(const struct gathered *gathered,
            gathered->entries.size + size <= GATHER_BYTES;
 }
 
-bool batch_append(struct replica *replica, struct peer *peer,
+bool batch_append(struct replica *replica, struct follower *follower,
                   const struct raft_append_entries *args)
 {
-    struct gathered *gathered = &peer->gathered;
+    struct gathered *gathered = &follower->gathered;
     size_t size = 0;
 
     if (!replica->options.gathers || args->n_entries == 0 ||
@@ -99,7 +99,7 @@ bool batch_append(struct replica *replica, struct peer *peer,
     if (size > GATHER_BYTES)
         return false;
     if (gathered->has_result || (gathered->has_append && !continues(gathered, args, size)))
-        batch_flush(replica, peer);
+        batch_flush(replica, follower);
     if (gathered->has_append) {
         replica->counters.gathered++;
     } else {
@@ -116,10 +116,10 @@ bool batch_append(struct replica *replica, struct peer *peer,
     return true;
 }
 
-bool batch_result(struct replica *replica, struct peer *peer,
+bool batch_result(struct replica *replica, struct follower *follower,
                   const struct raft_append_entries_result *result, uint64_t round)
 {
-    struct gathered *gathered = &peer->gathered;
+    struct gathered *gathered = &follower->gathered;
 
     if (!replica->options.gathers || result->rejected != 0)
         return false;
@@ -127,7 +127,7 @@ bool batch_result(struct replica *replica, struct peer *peer,
         (gathered->has_result &&
          (gathered->result.term != result->term ||
           gathered->result.last_log_index > result->last_log_index)))
-        batch_flush(replica, peer);
+        batch_flush(replica, follower);
     if (gathered->has_result)
         replica->counters.gathered++;
     if (!gathered->has_result || round > gathered->result_round)

@@ -43,13 +43,14 @@ static bool voters_have_last(struct replica *replica)
 
     for (unsigned i = 0; i < raft->configuration.n && count < CONF_SERVERS_LIMIT; i++) {
         const struct raft_server *server = &raft->configuration.servers[i];
-        const struct peer *peer = peer_of(replica, server->id);
+        const struct follower *follower = follower_of(replica, server->id);
         raft_index match = 0;
 
         if (server->role != RAFT_VOTER || server->id == raft->id)
             continue;
-        if (peer != NULL && replica->now_ms - peer->heard_ms >
-                                (uint64_t)ABSENT_ELECTIONS * replica->options.election_ms)
+        if (follower != NULL &&
+            replica->now_ms - follower->heard_ms >
+                (uint64_t)ABSENT_ELECTIONS * replica->options.election_ms)
             continue;
         raft_match_index(raft, server->id, &match);
         matches[count++] = match;
@@ -210,17 +211,17 @@ static uint64_t best_successor(struct replica *replica)
 
     for (unsigned i = 0; i < raft->configuration.n; i++) {
         const struct raft_server *server = &raft->configuration.servers[i];
-        struct peer *peer = peer_of(replica, server->id);
+        struct follower *follower = follower_of(replica, server->id);
         raft_index match = 0;
 
-        if (server->role != RAFT_VOTER || server->id == raft->id || peer == NULL ||
-            !peer->is_up || raft_match_index(raft, server->id, &match) != 0)
+        if (server->role != RAFT_VOTER || server->id == raft->id || follower == NULL ||
+            !follower->is_up || raft_match_index(raft, server->id, &match) != 0)
             continue;
         if (best == 0 || match > best_match ||
-            (match == best_match && peer->heard_ms > best_heard)) {
+            (match == best_match && follower->heard_ms > best_heard)) {
             best = server->id;
             best_match = match;
-            best_heard = peer->heard_ms;
+            best_heard = follower->heard_ms;
         }
     }
     return best;

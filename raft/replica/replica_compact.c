@@ -31,17 +31,17 @@ void compact_update_thresholds(struct replica *replica, uint64_t applied)
 /* The last entry that may be compacted, given a peer that is receiving a dump or catching
  * up after one; 0: no limit. The peer's last entry is kept, because AppendEntries needs the
  * term of the preceding entry. */
-static uint64_t needs_from(const struct replica *replica, struct peer *peer)
+static uint64_t needs_from(const struct replica *replica, struct follower *follower)
 {
     raft_index match;
 
-    if (peer->transfer != 0)
-        return peer->transfer - 1;
-    if (peer->caught_up == 0)
+    if (follower->transfer != 0)
+        return follower->transfer - 1;
+    if (follower->caught_up == 0)
         return 0;
-    if (raft_match_index(&replica->raft, peer->id, &match) != 0 ||
-        match >= peer->caught_up) {
-        peer->caught_up = 0;
+    if (raft_match_index(&replica->raft, follower->id, &match) != 0 ||
+        match >= follower->caught_up) {
+        follower->caught_up = 0;
         return 0;
     }
     return match > 0 ? match - 1 : 0;

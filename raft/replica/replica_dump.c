@@ -22,71 +22,71 @@ static uint64_t retry_ms(const struct replica *replica)
     return 3ull * replica->options.election_ms;
 }
 
-void dump_end(struct replica *replica, struct peer *peer, bool is_done)
+void dump_end(struct replica *replica, struct follower *follower, bool is_done)
 {
-    bool was_asked = peer->dump.is_asked;
+    bool was_asked = follower->dump.is_asked;
 
-    if (peer->transfer != 0 && !is_done)
+    if (follower->transfer != 0 && !is_done)
         replica->counters.dump_aborts++;
-    if (peer->transfer != 0)
-        peer->caught_up = is_done ? raft_last_index(&replica->raft) : 0;
-    peer->transfer = 0;
-    peer->dump = (struct dump_out){0};
-    free((void *)(uintptr_t)peer->install_conf.data);
-    peer->install_conf = (struct slice){NULL, 0};
+    if (follower->transfer != 0)
+        follower->caught_up = is_done ? raft_last_index(&replica->raft) : 0;
+    follower->transfer = 0;
+    follower->dump = (struct dump_out){0};
+    free((void *)(uintptr_t)follower->install_conf.data);
+    follower->install_conf = (struct slice){NULL, 0};
     if (was_asked && replica->options.dump_over != NULL)
-        replica->options.dump_over(replica->options.owner, peer->id);
+        replica->options.dump_over(replica->options.owner, follower->id);
 }
 
-void dump_ask(struct replica *replica, struct peer *peer,
+void dump_ask(struct replica *replica, struct follower *follower,
               const struct raft_install_snapshot *args)
 {
-    if (workaround_is_on(replica, WORKAROUND_TRANSFER) && peer->transfer != 0) {
+    if (workaround_is_on(replica, WORKAROUND_TRANSFER) && follower->transfer != 0) {
         workaround_hit(replica, WORKAROUND_TRANSFER);
         return;
     }
-    if (!peer->is_up)
+    if (!follower->is_up)
         return;
-    dump_end(replica, peer, false);
-    peer->install_conf = conf_encode(&args->conf);
-    if (peer->install_conf.data == NULL)
+    dump_end(replica, follower, false);
+    follower->install_conf = conf_encode(&args->conf);
+    if (follower->install_conf.data == NULL)
         return;
-    peer->transfer = args->last_index;
-    peer->install_term = args->term;
-    peer->install_last_term = args->last_term;
-    peer->install_conf_index = args->conf_index;
-    peer->dump.progress_ms = peer->dump.said_ms = replica->now_ms;
+    follower->transfer = args->last_index;
+    follower->install_term = args->term;
+    follower->install_last_term = args->last_term;
+    follower->install_conf_index = args->conf_index;
+    follower->dump.progress_ms = follower->dump.said_ms = replica->now_ms;
     if (!replica->is_open)
         return;
-    peer->dump.is_asked = true;
-    replica->options.dump_wanted(replica->options.owner, peer->id);
+    follower->dump.is_asked = true;
+    replica->options.dump_wanted(replica->options.owner, follower->id);
 }
 
 /* A leader whose term has ended stops sending. */
-static bool is_current(struct replica *replica, struct peer *peer)
+static bool is_current(struct replica *replica, struct follower *follower)
 {
     return !replica->is_halted && is_leading(replica) &&
-           raft_current_term(&replica->raft) == peer->install_term;
+           raft_current_term(&replica->raft) == follower->install_term;
 }
 
 /* Sends the InstallSnapshot that libraft asked for. */
-static void send_install(struct replica *replica, struct peer *peer)
+static void send_install(struct replica *replica, struct follower *follower)
 {
     struct wire_message message = {.raft.type = RAFT_INSTALL_SNAPSHOT,
-                                   .dump = peer->dump.about.id};
+                                   .dump = follower->dump.about.id};
     struct raft_install_snapshot *args = &message.raft.install_snapshot;
 
-    if (!conf_decode(peer->install_conf, &args->conf))
+    if (!conf_decode(follower->install_conf, &args->conf))
         return;
-    args->term = peer->install_term;
-    args->last_index = peer->transfer;
-    args->last_term = peer->install_last_term;
-    args->conf_index = peer->install_conf_index;
-    if (!peer->dump.was_installed)
+    args->term = follower->install_term;
+    args->last_index = follower->transfer;
+    args->last_term = follower->install_last_term;
+    args->conf_index = follower->install_conf_index;
+    if (!follower->dump.was_installed)
         replica->counters.dumps_sent++;
-    peer->dump.is_installing = peer->dump.was_installed = true;
-    peer->dump.said_ms = replica->now_ms;
-    send_message(replica, peer->id, &message);
+    follower->dump.is_installing = follower->dump.was_installed = true;
+    follower->dump.said_ms = replica->now_ms;
+    send_message(replica, follower->id, &message);
     raft_configuration_close(&args->conf);
 }
 
@@ -103,28 +103,28 @@ static bool has_window(const struct dump_out *dump)
 
 /* Reads and sends as many pieces as the window allows. A piece may arrive during the
  * request for it. */
-static void push_on(struct replica *replica, struct peer *peer)
+static void push_on(struct replica *replica, struct follower *follower)
 {
-    struct dump_out *dump = &peer->dump;
+    struct dump_out *dump = &follower->dump;
 
     if (dump->is_pushing)
         return;
     dump->is_pushing = true;
-    while (dump->is_ready && !dump->is_reading && peer->is_up &&
+    while (dump->is_ready && !dump->is_reading && follower->is_up &&
            replica->now_ms >= dump->wait_ms && dump->next < dump->about.count &&
            has_window(dump)) {
         dump->is_reading = true;
-        replica->options.dump_read(replica->options.owner, peer->id, dump->next);
+        replica->options.dump_read(replica->options.owner, follower->id, dump->next);
     }
     dump->is_pushing = false;
-    if (dump->is_ready && !dump->is_installing && peer->is_up &&
+    if (dump->is_ready && !dump->is_installing && follower->is_up &&
         dump->acked == dump->about.count)
-        send_install(replica, peer);
+        send_install(replica, follower);
 }
 
-static void go_back(struct replica *replica, struct peer *peer, uint64_t number)
+static void go_back(struct replica *replica, struct follower *follower, uint64_t number)
 {
-    struct dump_out *dump = &peer->dump;
+    struct dump_out *dump = &follower->dump;
 
     if (dump->next > number || dump->is_installing)
         replica->counters.dump_resumes++;
@@ -136,42 +136,43 @@ static void go_back(struct replica *replica, struct peer *peer, uint64_t number)
 void replica_dump_ready(struct replica *replica, uint64_t to,
                         const struct dump_about *about)
 {
-    struct peer *peer = peer_of(replica, to);
+    struct follower *follower = follower_of(replica, to);
 
-    if (peer == NULL || !peer->dump.is_asked || peer->dump.is_ready)
+    if (follower == NULL || !follower->dump.is_asked || follower->dump.is_ready)
         return;
-    if (about == NULL || !is_current(replica, peer)) {
-        dump_end(replica, peer, false);
+    if (about == NULL || !is_current(replica, follower)) {
+        dump_end(replica, follower, false);
         return;
     }
-    peer->dump.about = *about;
-    peer->dump.is_ready = true;
-    peer->dump.progress_ms = peer->dump.said_ms = replica->now_ms;
-    push_on(replica, peer);
+    follower->dump.about = *about;
+    follower->dump.is_ready = true;
+    follower->dump.progress_ms = follower->dump.said_ms = replica->now_ms;
+    push_on(replica, follower);
 }
 
 void replica_dump_piece(struct replica *replica, uint64_t to,
                         const struct dump_piece *piece)
 {
-    struct peer *peer = peer_of(replica, to);
+    struct follower *follower = follower_of(replica, to);
     struct wire_dump message = {.type = WIRE_DUMP_PIECE};
     struct buffer bytes;
 
-    if (peer == NULL || !peer->dump.is_reading)
+    if (follower == NULL || !follower->dump.is_reading)
         return;
-    peer->dump.is_reading = false;
-    if (piece == NULL || !is_current(replica, peer)) {
-        dump_end(replica, peer, false);
+    follower->dump.is_reading = false;
+    if (piece == NULL || !is_current(replica, follower)) {
+        dump_end(replica, follower, false);
         return;
     }
-    if (piece->number == peer->dump.next) { /* unless a retransmission began meanwhile */
-        message.term = peer->install_term;
-        message.id = peer->dump.about.id;
+    if (piece->number ==
+        follower->dump.next) { /* unless a retransmission began meanwhile */
+        message.term = follower->install_term;
+        message.id = follower->dump.about.id;
         message.number = piece->number;
-        message.count = peer->dump.about.count;
+        message.count = follower->dump.about.count;
         message.rest_bytes = piece->rest_bytes;
-        message.index = peer->transfer;
-        message.label_term = peer->install_last_term;
+        message.index = follower->transfer;
+        message.label_term = follower->install_last_term;
         message.is_cut = piece->is_cut;
         message.bytes = piece->bytes;
         buffer_init(&bytes, 0);
@@ -181,19 +182,20 @@ void replica_dump_piece(struct replica *replica, uint64_t to,
             send_bytes(replica, to, buffer_slice(&bytes), true);
         }
         buffer_deinit(&bytes);
-        peer->dump.sizes[piece->number % DUMP_WINDOW] = piece->bytes.size;
-        peer->dump.next++;
-        peer->dump.said_ms = replica->now_ms;
+        follower->dump.sizes[piece->number % DUMP_WINDOW] = piece->bytes.size;
+        follower->dump.next++;
+        follower->dump.said_ms = replica->now_ms;
     }
-    push_on(replica, peer);
+    push_on(replica, follower);
 }
 
-void dump_acked(struct replica *replica, struct peer *peer, const struct wire_dump *ack)
+void dump_acked(struct replica *replica, struct follower *follower,
+                const struct wire_dump *ack)
 {
-    struct dump_out *dump = &peer->dump;
+    struct dump_out *dump = &follower->dump;
 
     if (!dump->is_ready || ack->id != dump->about.id || ack->number > dump->about.count ||
-        !is_current(replica, peer))
+        !is_current(replica, follower))
         return;
     dump->said_ms = replica->now_ms;
     if (ack->number > dump->acked) {
@@ -217,34 +219,34 @@ void dump_acked(struct replica *replica, struct peer *peer, const struct wire_du
                    (ack->is_lost && (ack->number < dump->next || dump->is_installing));
     if (is_lost && (dump->back_ms == 0 || ack->number != dump->acked ||
                     replica->now_ms - dump->back_ms >= retry_ms(replica) / 4))
-        go_back(replica, peer, ack->number);
-    push_on(replica, peer);
+        go_back(replica, follower, ack->number);
+    push_on(replica, follower);
 }
 
-void dump_link_up(struct replica *replica, struct peer *peer)
+void dump_link_up(struct replica *replica, struct follower *follower)
 {
-    if (!peer->dump.is_ready)
+    if (!follower->dump.is_ready)
         return;
-    go_back(replica, peer, peer->dump.acked);
-    push_on(replica, peer);
+    go_back(replica, follower, follower->dump.acked);
+    push_on(replica, follower);
 }
 
 void dump_tick(struct replica *replica)
 {
     for (unsigned i = 0; i < replica->peer_count; i++) {
-        struct peer *peer = replica->peers[i];
-        struct dump_out *dump = &peer->dump;
+        struct follower *follower = replica->peers[i];
+        struct dump_out *dump = &follower->dump;
 
-        if (peer->transfer == 0)
+        if (follower->transfer == 0)
             continue;
         if (replica->now_ms - dump->progress_ms > replica->options.transfer_ms) {
-            dump_end(replica, peer, false);
+            dump_end(replica, follower, false);
             continue;
         }
         if (!dump->is_ready || dump->is_reading)
             continue;
         if (replica->now_ms - dump->said_ms > retry_ms(replica))
-            go_back(replica, peer, dump->acked);
-        push_on(replica, peer);
+            go_back(replica, follower, dump->acked);
+        push_on(replica, follower);
     }
 }

@@ -97,7 +97,7 @@ struct dump_out {
     uint64_t wait_ms;          /* the receiver is out of space: pause until then */
 };
 
-struct peer {
+struct follower {
     uint64_t id;
     char address[24];
     bool is_up;
@@ -177,7 +177,7 @@ struct replica {
     struct list_link jobs;   /* io_job.outstanding */
     struct list_link outbox; /* outgoing */
     size_t outbox_bytes;
-    struct peer *peers[PEERS_LIMIT];
+    struct follower *peers[PEERS_LIMIT];
     unsigned peer_count;
 
     struct list_link waiting;   /* proposals: until the leader is ready */
@@ -219,7 +219,7 @@ struct replica {
 
 bool workaround_is_on(const struct replica *replica, enum replica_workaround guard);
 void workaround_hit(struct replica *replica, enum replica_workaround guard);
-struct peer *peer_of(struct replica *replica, uint64_t id);
+struct follower *follower_of(struct replica *replica, uint64_t id);
 bool is_leading(const struct replica *replica);
 /* Call after anything that may have changed libraft's state. */
 void replica_after(struct replica *replica);
@@ -261,18 +261,18 @@ void change_before_removal(struct replica *replica);
 /* replica_single.c: workaround M. Call after term and vote are loaded and before libraft
  * starts. */
 void single_voter_start(struct replica *replica, const struct store_boot *boot);
-void alone_before_tick(struct replica *replica);
+void single_voter_before_tick(struct replica *replica);
 /* Returns false if a TimeoutNow must not reach libraft. The node's own timer soon has the
  * same effect. */
 bool single_voter_may_campaign(struct replica *replica);
 
 /* replica_restored.c */
 /* Leader: a rejection contradicts the peer's match index. */
-void restored_suspect(struct replica *replica, struct peer *peer);
+void restored_suspect(struct replica *replica, struct follower *follower);
 /* Leader: libraft has processed a result from the peer. */
-void restored_note_match(struct replica *replica, struct peer *peer);
-/* A message of raft/replica/wire_acked.h; `peer` may be NULL. GW_MALFORMED. */
-enum result restored_receive(struct replica *replica, struct peer *peer,
+void restored_note_match(struct replica *replica, struct follower *follower);
+/* A message of raft/replica/wire_acked.h; `follower` may be NULL. GW_MALFORMED. */
+enum result restored_receive(struct replica *replica, struct follower *follower,
                              struct slice bytes);
 void restored_before_tick(struct replica *replica);
 void restored_end_if_caught_up(struct replica *replica);
@@ -282,12 +282,12 @@ bool restored_may_vote(const struct replica *replica,
 
 /* replica_batch.c: batches a message until the owner flushes. Returns false if the caller
  * must send it now. */
-bool batch_append(struct replica *replica, struct peer *peer,
+bool batch_append(struct replica *replica, struct follower *follower,
                   const struct raft_append_entries *args);
-bool batch_result(struct replica *replica, struct peer *peer,
+bool batch_result(struct replica *replica, struct follower *follower,
                   const struct raft_append_entries_result *result, uint64_t round);
-void batch_flush(struct replica *replica, struct peer *peer);
-void gather_drop(struct peer *peer);
+void batch_flush(struct replica *replica, struct follower *follower);
+void batch_drop(struct follower *follower);
 
 /* replica_send.c */
 /* Sends the bytes if the outbox gate is open, and queues them otherwise. */
@@ -303,23 +303,24 @@ void send_close(struct replica *replica);
 
 /* replica_dump.c */
 /* What send_from_core does with an InstallSnapshot. */
-void dump_ask(struct replica *replica, struct peer *peer,
+void dump_ask(struct replica *replica, struct follower *follower,
               const struct raft_install_snapshot *args);
-void dump_acked(struct replica *replica, struct peer *peer, const struct wire_dump *ack);
-void dump_link_up(struct replica *replica, struct peer *peer);
+void dump_acked(struct replica *replica, struct follower *follower,
+                const struct wire_dump *ack);
+void dump_link_up(struct replica *replica, struct follower *follower);
 void dump_tick(struct replica *replica);
 /* Also safe if no dump is in progress. */
-void dump_end(struct replica *replica, struct peer *peer, bool is_done);
+void dump_end(struct replica *replica, struct follower *follower, bool is_done);
 
 /* replica_stage.c */
 /* GW_MALFORMED */
-enum result stage_receive(struct replica *replica, struct peer *peer,
+enum result stage_receive(struct replica *replica, struct follower *follower,
                           const struct wire_dump *piece);
 void stage_complete(struct replica *replica, struct io_job *job);
 /* Whether libraft would install a snapshot of this label. */
 bool stage_is_wanted(const struct replica *replica, uint64_t index, uint64_t term);
 /* Whether the whole dump is staged. If not, reports the progress to the sender. */
-bool stage_is_complete(struct replica *replica, struct peer *peer, uint64_t id);
+bool stage_is_complete(struct replica *replica, struct follower *follower, uint64_t id);
 void stage_boot(struct replica *replica, const struct staging *staging);
 /* Drops a staged dump whose state this node has already reached. */
 void stage_drop_stale(struct replica *replica);

@@ -118,7 +118,7 @@ static int io_load(struct raft_io *io, raft_term *term, raft_id *voted_for,
         struct raft_entry *entry = &(*entries)[i];
         struct slice bytes = boot.entries[i].bytes;
 
-        if (boot.entries[i].type == STORE_CHANGE && !conf_is_sound(bytes)) {
+        if (boot.entries[i].type == STORE_CHANGE && !conf_is_valid(bytes)) {
             error_set(&replica->boot_error, GW_DAMAGED,
                       "log entry %llu is not a valid Raft configuration; remove this data "
                       "directory and "
@@ -252,7 +252,7 @@ static int io_truncate(struct raft_io *io, raft_index index)
     job->job.index = index;
     replica->log_next = index;
     log_bytes_truncate(&replica->log_bytes, index);
-    if (GW_PLANTED("truncation-lost"))
+    if (GW_INJECTED_BUG("truncation-lost"))
         job->job.index = UINT64_MAX;
     store_push(replica->options.store, &job->job);
     return 0;

@@ -38,7 +38,7 @@ static void proposal_done(struct raft_apply *request, int status, void *result)
 void proposals_submit(struct replica *replica, struct proposal *proposal)
 {
     uint64_t stamp = replica->stamp_base_ms + (replica->now_ms - replica->stamp_at_ms) *
-                                                  (GW_PLANTED("fast-stamps") ? 2 : 1);
+                                                  (GW_INJECTED_BUG("fast-stamps") ? 2 : 1);
     struct raft_buffer buffer = {.base = raft_malloc(proposal->size),
                                  .len = proposal->size};
     int rv = RAFT_NOMEM;
@@ -65,7 +65,7 @@ void proposals_submit(struct replica *replica, struct proposal *proposal)
     }
     proposal->is_held = true;
     proposal->index = proposal->request.index;
-    if (GW_PLANTED("ack-early")) {
+    if (GW_INJECTED_BUG("ack-early")) {
         proposal->reply.index = proposal->reply.answer.revision = proposal->index;
         proposal_end(replica, proposal, GW_OK);
     }

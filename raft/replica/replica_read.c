@@ -90,9 +90,9 @@ void read_progress(struct replica *replica)
         struct barrier *barrier = container_of(link, struct barrier, link);
 
         if ((barrier->round == 0 || barrier->round > replica->confirmed_round) &&
-            !GW_PLANTED("stale-read"))
+            !GW_INJECTED_BUG("stale-read"))
             continue;
-        if (visible >= barrier->index || GW_PLANTED("unseen-read")) {
+        if (visible >= barrier->index || GW_INJECTED_BUG("unseen-read")) {
             barrier->result = GW_OK;
             list_remove(link);
             list_append(&replica->ended_barriers, link);
@@ -127,7 +127,7 @@ enum result replica_barrier(struct replica *replica, uint64_t now_ms, void *tag)
         return GW_NO_MEMORY;
     barrier->tag = tag;
     list_append(&replica->barriers, &barrier->link);
-    if (GW_PLANTED("stale-read"))
+    if (GW_INJECTED_BUG("stale-read"))
         barrier->index = replica->applied_asked;
     replica_after(replica);
     return GW_OK;

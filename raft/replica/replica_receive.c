@@ -57,15 +57,16 @@ static bool is_plausible(const struct replica *replica, uint64_t from,
     }
 }
 
-static void deliver(struct replica *replica, struct peer *peer, struct raft_message *raft)
+static void deliver(struct replica *replica, struct follower *follower,
+                    struct raft_message *raft)
 {
-    raft->server_id = peer->id;
-    raft->server_address = peer->address;
+    raft->server_id = follower->id;
+    raft->server_address = follower->address;
     replica->recv(&replica->io, raft);
 }
 
 /* Workaround J: entries [first, first + count) as a message of their own. */
-static void deliver_segment(struct replica *replica, struct peer *peer,
+static void deliver_segment(struct replica *replica, struct follower *follower,
                             const struct raft_append_entries *args, unsigned first,
                             unsigned count)
 {
@@ -100,7 +101,7 @@ static void deliver_segment(struct replica *replica, struct peer *peer,
     if (workaround_is_on(replica, WORKAROUND_COMMIT) &&
         workaround_commit(piece, raft_commit_index(&replica->raft)))
         workaround_hit(replica, WORKAROUND_COMMIT);
-    deliver(replica, peer, &raft);
+    deliver(replica, follower, &raft);
 }
 
 static void hear_leader(struct replica *replica)
@@ -110,7 +111,8 @@ static void hear_leader(struct replica *replica)
 }
 
 /* Workaround L: a deposed leader gets the current term and nothing else. */
-static bool reply_to_stale_term(struct replica *replica, struct peer *peer, uint64_t term)
+static bool reply_to_stale_term(struct replica *replica, struct follower *follower,
+                                uint64_t term)
 {
     uint64_t ours = raft_current_term(&replica->raft);
     struct wire_message message = {.raft.type = RAFT_APPEND_ENTRIES_RESULT};
@@ -119,7 +121,7 @@ static bool reply_to_stale_term(struct replica *replica, struct peer *peer, uint
         return false;
     workaround_hit(replica, WORKAROUND_STALE);
     workaround_stale(&message.raft.append_entries_result, ours);
-    send_message(replica, peer->id, &message);
+    send_message(replica, follower->id, &message);
     return true;
 }
 
@@ -148,21 +150,21 @@ static void pass_over(struct replica *replica, struct raft_append_entries *args)
     args->entries = NULL;
 }
 
-static void receive_append(struct replica *replica, struct peer *peer,
+static void receive_append(struct replica *replica, struct follower *follower,
                            struct wire_message *message)
 {
     struct raft_append_entries *args = &message->raft.append_entries;
     unsigned first_segment;
 
-    if (reply_to_stale_term(replica, peer, args->term)) {
+    if (reply_to_stale_term(replica, follower, args->term)) {
         wire_free(message);
         return;
     }
     if (args->term >= raft_current_term(&replica->raft)) {
-        if (replica->seen_term != args->term || replica->seen_from != peer->id)
+        if (replica->seen_term != args->term || replica->seen_from != follower->id)
             replica->seen_round = 0;
         replica->seen_term = args->term;
-        replica->seen_from = peer->id;
+        replica->seen_from = follower->id;
         if (message->round > replica->seen_round)
             replica->seen_round = message->round;
         hear_leader(replica);
@@ -175,7 +177,7 @@ static void receive_append(struct replica *replica, struct peer *peer,
         workaround_hit(replica, WORKAROUND_CHANGE_FIRST);
         for (unsigned first = 0; first < args->n_entries;) {
             unsigned count = workaround_segment(args->entries, first, args->n_entries);
-            deliver_segment(replica, peer, args, first, count);
+            deliver_segment(replica, follower, args, first, count);
             first += count;
         }
         wire_free(message);
@@ -184,10 +186,10 @@ static void receive_append(struct replica *replica, struct peer *peer,
     if (workaround_is_on(replica, WORKAROUND_COMMIT) &&
         workaround_commit(args, raft_commit_index(&replica->raft)))
         workaround_hit(replica, WORKAROUND_COMMIT);
-    deliver(replica, peer, &message->raft);
+    deliver(replica, follower, &message->raft);
 }
 
-static void receive_result(struct replica *replica, struct peer *peer,
+static void receive_result(struct replica *replica, struct follower *follower,
                            struct wire_message *message)
 {
     struct raft_append_entries_result *result = &message->raft.append_entries_result;
@@ -196,42 +198,42 @@ static void receive_result(struct replica *replica, struct peer *peer,
         is_leading(replica) && result->term == raft_current_term(&replica->raft);
 
     if (is_current) {
-        peer->heard_ms = replica->now_ms;
-        if (message->round > peer->acked_round && !peer->is_restored)
-            peer->acked_round = message->round;
+        follower->heard_ms = replica->now_ms;
+        if (message->round > follower->acked_round && !follower->is_restored)
+            follower->acked_round = message->round;
         if (workaround_is_on(replica, WORKAROUND_REJECT) &&
-            raft_match_index(&replica->raft, peer->id, &match) == 0 &&
+            raft_match_index(&replica->raft, follower->id, &match) == 0 &&
             workaround_reject(result, match)) {
             workaround_hit(replica, WORKAROUND_REJECT);
-            restored_suspect(replica, peer);
+            restored_suspect(replica, follower);
         }
-        if (peer->transfer != 0 && workaround_is_on(replica, WORKAROUND_TRANSFER)) {
+        if (follower->transfer != 0 && workaround_is_on(replica, WORKAROUND_TRANSFER)) {
             bool is_done;
-            if (workaround_transfer(result, peer->transfer, &is_done))
+            if (workaround_transfer(result, follower->transfer, &is_done))
                 workaround_hit(replica, WORKAROUND_TRANSFER);
             if (is_done)
-                dump_end(replica, peer, true);
+                dump_end(replica, follower, true);
         }
     }
-    deliver(replica, peer, &message->raft);
+    deliver(replica, follower, &message->raft);
     if (is_current)
-        restored_note_match(replica, peer);
+        restored_note_match(replica, follower);
 }
 
 /* libraft takes the dump's id as the snapshot data. The dump is already staged, unless
  * libraft will find that it needs none. */
-static enum result receive_install(struct replica *replica, struct peer *peer,
+static enum result receive_install(struct replica *replica, struct follower *follower,
                                    struct wire_message *message)
 {
     struct raft_install_snapshot *args = &message->raft.install_snapshot;
 
-    if (reply_to_stale_term(replica, peer, args->term)) {
+    if (reply_to_stale_term(replica, follower, args->term)) {
         wire_free(message);
         return GW_OK;
     }
     if (args->data.base == NULL) {
         if (stage_is_wanted(replica, args->last_index, args->last_term)) {
-            if (!stage_is_complete(replica, peer, message->dump)) {
+            if (!stage_is_complete(replica, follower, message->dump)) {
                 wire_free(message);
                 return GW_OK;
             }
@@ -252,13 +254,13 @@ static enum result receive_install(struct replica *replica, struct peer *peer,
         if (replica->has_held)
             wire_free(&replica->held);
         replica->held = *message;
-        replica->held_from = peer->id;
+        replica->held_from = follower->id;
         replica->has_held = true;
         return GW_OK;
     }
     if (args->term >= raft_current_term(&replica->raft))
         hear_leader(replica);
-    deliver(replica, peer, &message->raft);
+    deliver(replica, follower, &message->raft);
     stage_drop_stale(replica);
     return GW_OK;
 }
@@ -267,7 +269,7 @@ static enum result receive_install(struct replica *replica, struct peer *peer,
 void receive_release_held(struct replica *replica)
 {
     struct wire_message message;
-    struct peer *peer;
+    struct follower *follower;
 
     if (!replica->has_held || replica->puts_in_flight > 0)
         return;
@@ -275,9 +277,9 @@ void receive_release_held(struct replica *replica)
     replica->has_held = false;
     raft_free(message.raft.install_snapshot.data.base); /* to be looked for again */
     message.raft.install_snapshot.data.base = NULL;
-    peer = peer_of(replica, replica->held_from);
-    if (peer == NULL || !is_plausible(replica, peer->id, &message) ||
-        receive_install(replica, peer, &message) != GW_OK)
+    follower = follower_of(replica, replica->held_from);
+    if (follower == NULL || !is_plausible(replica, follower->id, &message) ||
+        receive_install(replica, follower, &message) != GW_OK)
         wire_free(&message);
 }
 
@@ -295,7 +297,7 @@ static void forget_silent_leader(struct replica *replica)
 
 /* Workaround O. libraft checks the role only while it processes the message. Unlike a voter
  * that campaigns, a standby never forgets a leader that is gone. */
-static void receive_request(struct replica *replica, struct peer *peer,
+static void receive_request(struct replica *replica, struct follower *follower,
                             struct raft_message *message)
 {
     struct raft_configuration *conf = &replica->raft.configuration;
@@ -317,9 +319,9 @@ static void receive_request(struct replica *replica, struct peer *peer,
             raft->follower_state.current_leader.id = 0;
     }
     forget_silent_leader(replica);
-    if (GW_PLANTED("vote-any-log"))
+    if (GW_INJECTED_BUG("vote-any-log"))
         message->request_vote.last_log_term = UINT64_MAX;
-    deliver(replica, peer, message);
+    deliver(replica, follower, message);
     if (role != RAFT_VOTER)
         own->role = role;
 }
@@ -327,7 +329,7 @@ static void receive_request(struct replica *replica, struct peer *peer,
 /* Workaround D. A response to a pre-vote carries the proposed term. libraft reads the
  * candidate's `in_pre_vote` in every state, where other members of the union overlay it. So
  * a node that is a follower again may adopt that term, and depose a healthy leader. */
-static void receive_vote(struct replica *replica, struct peer *peer,
+static void receive_vote(struct replica *replica, struct follower *follower,
                          struct raft_message *message)
 {
     if (message->request_vote_result.pre_vote && replica->raft.state != RAFT_CANDIDATE &&
@@ -335,23 +337,23 @@ static void receive_vote(struct replica *replica, struct peer *peer,
         workaround_hit(replica, WORKAROUND_PRE_VOTE);
         return;
     }
-    if (GW_PLANTED("vote-any-term"))
+    if (GW_INJECTED_BUG("vote-any-term"))
         message->request_vote_result.term = raft_current_term(&replica->raft);
-    deliver(replica, peer, message);
+    deliver(replica, follower, message);
 }
 
-static enum result receive_dump(struct replica *replica, struct peer *peer,
+static enum result receive_dump(struct replica *replica, struct follower *follower,
                                 struct slice bytes)
 {
     struct wire_dump message;
 
     if (!wire_dump_decode(bytes, &message))
         return GW_MALFORMED;
-    if (peer == NULL || peer->id == replica->raft.id)
+    if (follower == NULL || follower->id == replica->raft.id)
         return GW_OK;
     if (message.type == WIRE_DUMP_PIECE)
-        return stage_receive(replica, peer, &message);
-    dump_acked(replica, peer, &message);
+        return stage_receive(replica, follower, &message);
+    dump_acked(replica, follower, &message);
     return GW_OK;
 }
 
@@ -359,7 +361,7 @@ enum result replica_receive(struct replica *replica, uint64_t from, struct slice
                             uint64_t now_ms)
 {
     struct wire_message message;
-    struct peer *peer = peer_of(replica, from);
+    struct follower *follower = follower_of(replica, from);
     enum result result = GW_OK;
 
     if (replica->is_halted)
@@ -368,8 +370,8 @@ enum result replica_receive(struct replica *replica, uint64_t from, struct slice
     replica->counters.messages_in++;
     const bool is_dump = wire_is_dump(bytes);
     if (is_dump || wire_is_acked(bytes)) {
-        result = is_dump ? receive_dump(replica, peer, bytes)
-                         : restored_receive(replica, peer, bytes);
+        result = is_dump ? receive_dump(replica, follower, bytes)
+                         : restored_receive(replica, follower, bytes);
         if (result != GW_OK)
             replica->counters.malformed++;
         replica_after(replica);
@@ -379,7 +381,7 @@ enum result replica_receive(struct replica *replica, uint64_t from, struct slice
         replica->counters.malformed++;
         return GW_MALFORMED;
     }
-    if (peer == NULL || from == replica->raft.id) {
+    if (follower == NULL || from == replica->raft.id) {
         wire_free(&message);
         return GW_OK;
     }
@@ -390,13 +392,13 @@ enum result replica_receive(struct replica *replica, uint64_t from, struct slice
     }
     switch (message.raft.type) {
     case RAFT_APPEND_ENTRIES:
-        receive_append(replica, peer, &message);
+        receive_append(replica, follower, &message);
         break;
     case RAFT_APPEND_ENTRIES_RESULT:
-        receive_result(replica, peer, &message);
+        receive_result(replica, follower, &message);
         break;
     case RAFT_INSTALL_SNAPSHOT:
-        result = receive_install(replica, peer, &message);
+        result = receive_install(replica, follower, &message);
         if (result != GW_OK)
             wire_free(&message);
         if (result == GW_MALFORMED)
@@ -406,17 +408,17 @@ enum result replica_receive(struct replica *replica, uint64_t from, struct slice
         break;
     case RAFT_TIMEOUT_NOW:
         if (!restored_abstains(replica) && single_voter_may_campaign(replica))
-            deliver(replica, peer, &message.raft);
+            deliver(replica, follower, &message.raft);
         break;
     case RAFT_REQUEST_VOTE:
         if (restored_may_vote(replica, &message.raft.request_vote))
-            receive_request(replica, peer, &message.raft);
+            receive_request(replica, follower, &message.raft);
         break;
     case RAFT_REQUEST_VOTE_RESULT:
-        receive_vote(replica, peer, &message.raft);
+        receive_vote(replica, follower, &message.raft);
         break;
     default:
-        deliver(replica, peer, &message.raft);
+        deliver(replica, follower, &message.raft);
         break;
     }
     replica_after(replica);

@@ -40,7 +40,7 @@ struct raft_progress {
 };
 #define PROGRESS_PROBE 0
 
-static void send_acked(struct replica *replica, const struct peer *peer,
+static void send_acked(struct replica *replica, const struct follower *follower,
                        enum wire_acked_type type, struct store_position position,
                        bool wants_reply)
 {
@@ -53,7 +53,7 @@ static void send_acked(struct replica *replica, const struct peer *peer,
 
     buffer_init(&bytes, 0);
     if (wire_acked_encode(&bytes, &message))
-        send_bytes(replica, peer->id, buffer_slice(&bytes), false);
+        send_bytes(replica, follower->id, buffer_slice(&bytes), false);
     buffer_deinit(&bytes);
 }
 
@@ -64,60 +64,61 @@ static bool reaches(struct store_position log, struct store_position wanted)
 
 /* ---- the leader ---- */
 
-void restored_suspect(struct replica *replica, struct peer *peer)
+void restored_suspect(struct replica *replica, struct follower *follower)
 {
-    if (peer->acked.index == 0 ||
-        replica->now_ms - peer->suspected_ms < replica->options.heartbeat_ms)
+    if (follower->acked.index == 0 ||
+        replica->now_ms - follower->suspected_ms < replica->options.heartbeat_ms)
         return;
-    peer->suspected_ms = replica->now_ms;
-    send_acked(replica, peer, WIRE_ACKED_CHECK, peer->acked, true);
+    follower->suspected_ms = replica->now_ms;
+    send_acked(replica, follower, WIRE_ACKED_CHECK, follower->acked, true);
 }
 
-void restored_note_match(struct replica *replica, struct peer *peer)
+void restored_note_match(struct replica *replica, struct follower *follower)
 {
     raft_index match;
 
-    if (!is_leading(replica) || raft_match_index(&replica->raft, peer->id, &match) != 0 ||
-        match < peer->acked.index)
+    if (!is_leading(replica) ||
+        raft_match_index(&replica->raft, follower->id, &match) != 0 ||
+        match < follower->acked.index)
         return;
-    peer->is_restored = false;
+    follower->is_restored = false;
     const uint64_t term = term_at(&replica->raft, match);
     if (term != 0)
-        peer->acked = (struct store_position){.index = match, .term = term};
+        follower->acked = (struct store_position){.index = match, .term = term};
 }
 
-static void reset_progress(struct replica *replica, struct peer *peer)
+static void reset_progress(struct replica *replica, struct follower *follower)
 {
     struct raft *raft = &replica->raft;
-    const struct raft_server *server = conf_find(&raft->configuration, peer->id);
+    const struct raft_server *server = conf_find(&raft->configuration, follower->id);
     raft_index match;
 
-    if (server == NULL || raft_match_index(raft, peer->id, &match) != 0)
+    if (server == NULL || raft_match_index(raft, follower->id, &match) != 0)
         return;
     struct raft_progress *progress =
         &raft->leader_state.progress[server - raft->configuration.servers];
     assert(progress->match_index == match);
     progress->match_index = 0;
-    if (peer->transfer == 0) { /* a snapshot transfer continues */
+    if (follower->transfer == 0) { /* a snapshot transfer continues */
         progress->state = PROGRESS_PROBE;
         progress->next_index = raft_last_index(raft) + 1;
         progress->snapshot.index = 0;
     }
-    peer->is_restored = true;
-    peer->acked_round = peer->sent_commit = 0;
+    follower->is_restored = true;
+    follower->acked_round = follower->sent_commit = 0;
 }
 
 /* A second restore during the catch-up also loses the stored position. */
 static void remind_followers(struct replica *replica)
 {
     for (unsigned i = 0; i < replica->peer_count; i++) {
-        struct peer *peer = replica->peers[i];
+        struct follower *follower = replica->peers[i];
 
-        if (!peer->is_restored ||
-            replica->now_ms - peer->reminded_ms < replica->options.heartbeat_ms)
+        if (!follower->is_restored ||
+            replica->now_ms - follower->reminded_ms < replica->options.heartbeat_ms)
             continue;
-        peer->reminded_ms = replica->now_ms;
-        send_acked(replica, peer, WIRE_ACKED_CHECK, peer->acked, false);
+        follower->reminded_ms = replica->now_ms;
+        send_acked(replica, follower, WIRE_ACKED_CHECK, follower->acked, false);
     }
 }
 
@@ -135,7 +136,7 @@ static bool has_entry(const struct raft *raft, struct store_position entry)
            term_at(raft, entry.index) == entry.term;
 }
 
-static void check_log(struct replica *replica, struct peer *leader,
+static void check_log(struct replica *replica, struct follower *leader,
                       const struct wire_acked *check)
 {
     const struct store_position acked = {.index = check->index, .term = check->index_term};
@@ -199,18 +200,19 @@ void restored_before_tick(struct replica *replica)
         raft->follower_state.current_leader.id = 0;
 }
 
-enum result restored_receive(struct replica *replica, struct peer *peer, struct slice bytes)
+enum result restored_receive(struct replica *replica, struct follower *follower,
+                             struct slice bytes)
 {
     struct wire_acked message;
 
     if (!wire_acked_decode(bytes, &message))
         return GW_MALFORMED;
-    if (peer == NULL || peer->id == replica->raft.id ||
+    if (follower == NULL || follower->id == replica->raft.id ||
         message.term != raft_current_term(&replica->raft))
         return GW_OK;
     if (message.type == WIRE_ACKED_CHECK)
-        check_log(replica, peer, &message);
-    else if (is_leading(replica) && message.index <= peer->acked.index)
-        reset_progress(replica, peer);
+        check_log(replica, follower, &message);
+    else if (is_leading(replica) && message.index <= follower->acked.index)
+        reset_progress(replica, follower);
     return GW_OK;
 }

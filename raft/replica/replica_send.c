@@ -72,7 +72,7 @@ void send_close(struct replica *replica)
     struct list_link *link;
 
     for (unsigned i = 0; i < replica->peer_count; i++)
-        gather_drop(replica->peers[i]);
+        batch_drop(replica->peers[i]);
     while ((link = list_take_first(&replica->outbox)) != NULL) {
         struct outgoing *out = container_of(link, struct outgoing, link);
         buffer_deinit(&out->bytes);
@@ -82,11 +82,11 @@ void send_close(struct replica *replica)
 
 void send_message(struct replica *replica, uint64_t to, const struct wire_message *message)
 {
-    struct peer *peer = peer_of(replica, to);
+    struct follower *follower = follower_of(replica, to);
     struct buffer bytes;
 
-    if (peer != NULL)
-        batch_flush(replica, peer); /* preserves libraft's order */
+    if (follower != NULL)
+        batch_flush(replica, follower); /* preserves libraft's order */
     buffer_init(&bytes, 0);
     if (wire_encode(&bytes, message))
         send_bytes(replica, to, buffer_slice(&bytes), bytes.size > BULK_BYTES);
@@ -141,7 +141,7 @@ static bool is_voter(const struct raft_configuration *conf, uint64_t id)
 }
 
 /* Workaround P. To libraft it looks as if the rest had been lost on the way. */
-static bool may_append(struct replica *replica, const struct peer *peer,
+static bool may_append(struct replica *replica, const struct follower *follower,
                        struct raft_append_entries *args)
 {
     const struct raft *raft = &replica->raft;
@@ -149,8 +149,8 @@ static bool may_append(struct replica *replica, const struct peer *peer,
 
     if (change == 0 || !workaround_is_on(replica, WORKAROUND_DEMOTION) ||
         args->prev_log_index + args->n_entries < change ||
-        is_voter(&raft->configuration, peer->id) ||
-        !is_voter(&raft->configuration_committed, peer->id))
+        is_voter(&raft->configuration, follower->id) ||
+        !is_voter(&raft->configuration_committed, follower->id))
         return true;
     workaround_hit(replica, WORKAROUND_DEMOTION);
     return workaround_withhold(args, change);
@@ -160,41 +160,42 @@ int send_from_core(struct raft_io *io, struct raft_io_send *request,
                    const struct raft_message *raft, raft_io_send_cb done)
 {
     struct replica *replica = io->impl;
-    struct peer *peer = peer_of(replica, raft->server_id);
+    struct follower *follower = follower_of(replica, raft->server_id);
     struct wire_message message = {.raft = *raft};
 
     request->cb = done;
-    if (peer == NULL || (!workaround_is_on(replica, WORKAROUND_NEVER_FAIL) && !peer->is_up))
+    if (follower == NULL ||
+        (!workaround_is_on(replica, WORKAROUND_NEVER_FAIL) && !follower->is_up))
         return RAFT_NOCONNECTION;
     switch (raft->type) {
     case RAFT_INSTALL_SNAPSHOT:
-        dump_ask(replica, peer, &raft->install_snapshot);
+        dump_ask(replica, follower, &raft->install_snapshot);
         break;
     case RAFT_APPEND_ENTRIES:
-        if (may_append(replica, peer, &message.raft.append_entries) &&
-            !batch_append(replica, peer, &message.raft.append_entries))
-            send_append(replica, peer->id, &message.raft.append_entries);
+        if (may_append(replica, follower, &message.raft.append_entries) &&
+            !batch_append(replica, follower, &message.raft.append_entries))
+            send_append(replica, follower->id, &message.raft.append_entries);
         break;
     case RAFT_APPEND_ENTRIES_RESULT:
         if (replica->seen_term == raft->append_entries_result.term &&
-            replica->seen_from == peer->id)
+            replica->seen_from == follower->id)
             message.round = replica->seen_round;
         if (workaround_is_on(replica, WORKAROUND_RESULT) &&
             workaround_result(&message.raft.append_entries_result,
                               raft_last_index(&replica->raft)))
             workaround_hit(replica, WORKAROUND_RESULT);
-        if (!batch_result(replica, peer, &message.raft.append_entries_result,
+        if (!batch_result(replica, follower, &message.raft.append_entries_result,
                           message.round))
-            send_message(replica, peer->id, &message);
+            send_message(replica, follower->id, &message);
         break;
     case RAFT_REQUEST_VOTE_RESULT:
         if (workaround_is_on(replica, WORKAROUND_PRE_VOTE) &&
             workaround_pre_vote(&message.raft.request_vote_result, replica->term))
             workaround_hit(replica, WORKAROUND_PRE_VOTE);
-        send_message(replica, peer->id, &message);
+        send_message(replica, follower->id, &message);
         break;
     default:
-        send_message(replica, peer->id, &message);
+        send_message(replica, follower->id, &message);
         break;
     }
     /* At once: nothing is kept of the message, and libraft lets go of its entries. */
@@ -202,7 +203,8 @@ int send_from_core(struct raft_io *io, struct raft_io_send *request,
     return 0;
 }
 
-static void send_heartbeat(struct replica *replica, struct peer *peer, uint64_t match)
+static void send_heartbeat(struct replica *replica, struct follower *follower,
+                           uint64_t match)
 {
     struct raft *raft = &replica->raft;
     uint64_t commit = raft_commit_index(raft);
@@ -212,9 +214,9 @@ static void send_heartbeat(struct replica *replica, struct peer *peer, uint64_t 
     if (!workaround_heartbeat(&message.raft.append_entries, raft_current_term(raft), match,
                               term_at(raft, match), commit))
         return;
-    peer->sent_commit = message.raft.append_entries.leader_commit;
+    follower->sent_commit = message.raft.append_entries.leader_commit;
     workaround_hit(replica, WORKAROUND_HEARTBEAT);
-    send_message(replica, peer->id, &message);
+    send_message(replica, follower->id, &message);
 }
 
 /* With `only_new_commit`, only to peers that can accept an unsent commit index. */
@@ -227,14 +229,14 @@ static void heartbeat_peers(struct replica *replica, bool only_new_commit)
         return; /* the queued messages are sufficient */
     for (unsigned i = 0; i < raft->configuration.n; i++) {
         const struct raft_server *server = &raft->configuration.servers[i];
-        struct peer *peer = peer_of(replica, server->id);
+        struct follower *follower = follower_of(replica, server->id);
         raft_index match;
 
-        if (server->id == raft->id || peer == NULL || peer->transfer != 0 ||
+        if (server->id == raft->id || follower == NULL || follower->transfer != 0 ||
             raft_match_index(raft, server->id, &match) != 0 ||
-            (only_new_commit && (commit < match ? commit : match) <= peer->sent_commit))
+            (only_new_commit && (commit < match ? commit : match) <= follower->sent_commit))
             continue;
-        send_heartbeat(replica, peer, match);
+        send_heartbeat(replica, follower, match);
     }
 }
 

@@ -36,7 +36,7 @@ void single_voter_start(struct replica *replica, const struct store_boot *boot)
 }
 
 /* Mirrors the condition under which timeoutFollower campaigns, and so leads at once. */
-void alone_before_tick(struct replica *replica)
+void single_voter_before_tick(struct replica *replica)
 {
     struct raft *raft = &replica->raft;
 

@@ -47,13 +47,13 @@ bool stage_is_wanted(const struct replica *replica, uint64_t index, uint64_t ter
     return raft->trail.snapshot.index < index && term_at(raft, index) != term;
 }
 
-static bool is_from_leader(const struct replica *replica, const struct peer *peer,
+static bool is_from_leader(const struct replica *replica, const struct follower *follower,
                            uint64_t term)
 {
     const struct raft *raft = &replica->raft;
 
     return raft->state == RAFT_FOLLOWER && term == raft_current_term(raft) &&
-           raft->follower_state.current_leader.id == peer->id;
+           raft->follower_state.current_leader.id == follower->id;
 }
 
 static void ahead_drop(struct replica *replica)
@@ -77,7 +77,7 @@ static bool begins_well(struct replica *replica, const struct wire_dump *piece)
 
     if (piece->is_cut || piece->id != staging_id(piece->bytes) ||
         dump_header_parse(piece->bytes, &header) != GW_OK ||
-        !conf_is_sound(header.label.conf) || header.label.index < piece->index ||
+        !conf_is_valid(header.label.conf) || header.label.index < piece->index ||
         (header.label.index == piece->index && header.label.term != piece->label_term))
         return false;
     if (replica->staging_id != 0)
@@ -131,20 +131,20 @@ static void push_in_turn(struct replica *replica, uint64_t from)
     }
 }
 
-enum result stage_receive(struct replica *replica, struct peer *peer,
+enum result stage_receive(struct replica *replica, struct follower *follower,
                           const struct wire_dump *piece)
 {
-    if (!is_from_leader(replica, peer, piece->term))
+    if (!is_from_leader(replica, follower, piece->term))
         return GW_OK; /* a real leader resends it once we know the leader */
     if (!stage_is_wanted(replica, piece->index, piece->label_term)) {
-        acknowledge(replica, peer->id, piece->id, false, false, piece->count);
+        acknowledge(replica, follower->id, piece->id, false, false, piece->count);
         return GW_OK;
     }
     if (replica->installs_in_flight > 0 || replica->has_held)
         return GW_OK; /* what is staged is about to become the state */
     if (replica->staging_id != piece->id) {
         if (piece->number != 0) {
-            acknowledge(replica, peer->id, piece->id, true, false,
+            acknowledge(replica, follower->id, piece->id, true, false,
                         have(replica, piece->id));
             return GW_OK;
         }
@@ -153,7 +153,7 @@ enum result stage_receive(struct replica *replica, struct peer *peer,
     }
     if (piece->number < replica->staging_next ||
         piece->number >= replica->staging_next + DUMP_WINDOW) {
-        acknowledge(replica, peer->id, piece->id, piece->number > replica->staging_next,
+        acknowledge(replica, follower->id, piece->id, piece->number > replica->staging_next,
                     false, have(replica, piece->id));
         return GW_OK;
     }
@@ -164,9 +164,10 @@ enum result stage_receive(struct replica *replica, struct peer *peer,
     memcpy(bytes, piece->bytes.data, piece->bytes.size);
     copy.bytes = slice_of(bytes, piece->bytes.size);
     keep_ahead(replica, &copy);
-    push_in_turn(replica, peer->id);
+    push_in_turn(replica, follower->id);
     if (replica->staging_pending == 0) /* the missing piece may need a retransmission */
-        acknowledge(replica, peer->id, piece->id, false, false, have(replica, piece->id));
+        acknowledge(replica, follower->id, piece->id, false, false,
+                    have(replica, piece->id));
     return GW_OK;
 }
 
@@ -195,12 +196,12 @@ void stage_complete(struct replica *replica, struct io_job *job)
     push_in_turn(replica, job->from);
 }
 
-bool stage_is_complete(struct replica *replica, struct peer *peer, uint64_t id)
+bool stage_is_complete(struct replica *replica, struct follower *follower, uint64_t id)
 {
     if (replica->staging_pending == 0 && replica->staged.id == id &&
         replica->staged.is_whole)
         return true;
-    acknowledge(replica, peer->id, id, true, false, have(replica, id));
+    acknowledge(replica, follower->id, id, true, false, have(replica, id));
     return false;
 }
 

@@ -156,7 +156,7 @@ static void decode_entries(struct unpack *in, struct raft_append_entries *args)
         struct slice bytes = unpack_bytes(in, ENTRY_LIMIT);
         if (in->failed || entry->type < RAFT_COMMAND || entry->term == 0 ||
             entry->term < previous_term || entry->term > args->term ||
-            (entry->type == RAFT_CHANGE && !conf_is_sound(bytes))) {
+            (entry->type == RAFT_CHANGE && !conf_is_valid(bytes))) {
             in->failed = true;
             return;
         }

@@ -59,11 +59,11 @@ bool hello_encode(const struct hello *hello, struct buffer *out)
     return !out->failed;
 }
 
-static bool read_text(struct wire *wire, char *out, size_t size)
+static bool read_text(struct unpack_reader *reader, char *out, size_t size)
 {
     struct slice text;
 
-    if (!wire_read_string(wire, &text) || text.size >= size ||
+    if (!unpack_read_string(reader, &text) || text.size >= size ||
         slice_find_byte(text, '\0') != SIZE_MAX)
         return false;
     memcpy(out, text.data, text.size);
@@ -71,56 +71,56 @@ static bool read_text(struct wire *wire, char *out, size_t size)
     return true;
 }
 
-static bool read_field(struct wire *wire, struct slice key, struct hello *hello)
+static bool read_field(struct unpack_reader *reader, struct slice key, struct hello *hello)
 {
     uint64_t class;
 
     if (slice_equal(key, SLICE("protocol")))
-        return wire_read_u64(wire, &hello->protocol);
+        return unpack_read_u64(reader, &hello->protocol);
     if (slice_equal(key, SLICE("format")))
-        return wire_read_u64(wire, &hello->format);
+        return unpack_read_u64(reader, &hello->format);
     if (slice_equal(key, SLICE("stored")))
-        return wire_read_u64(wire, &hello->stored);
+        return unpack_read_u64(reader, &hello->stored);
     if (slice_equal(key, SLICE("cluster")))
-        return read_text(wire, hello->cluster_id, sizeof hello->cluster_id);
+        return read_text(reader, hello->cluster_id, sizeof hello->cluster_id);
     if (slice_equal(key, SLICE("epoch")))
-        return wire_read_u64(wire, &hello->epoch);
+        return unpack_read_u64(reader, &hello->epoch);
     if (slice_equal(key, SLICE("lineage")))
-        return read_text(wire, hello->lineage, sizeof hello->lineage);
+        return read_text(reader, hello->lineage, sizeof hello->lineage);
     if (slice_equal(key, SLICE("id")))
-        return wire_read_u64(wire, &hello->id);
+        return unpack_read_u64(reader, &hello->id);
     if (slice_equal(key, SLICE("class"))) {
-        if (!wire_read_u64(wire, &class) || class > PEER_BULK)
+        if (!unpack_read_u64(reader, &class) || class > PEER_BULK)
             return false;
         hello->class = (enum peer_class) class;
         return true;
     }
     if (slice_equal(key, SLICE("name")))
-        return read_text(wire, hello->name, sizeof hello->name);
+        return read_text(reader, hello->name, sizeof hello->name);
     if (slice_equal(key, SLICE("address")))
-        return read_text(wire, hello->address, sizeof hello->address);
+        return read_text(reader, hello->address, sizeof hello->address);
     if (slice_equal(key, SLICE("instance")))
-        return wire_read_u64(wire, &hello->instance);
+        return unpack_read_u64(reader, &hello->instance);
     if (slice_equal(key, SLICE("probe")))
-        return wire_read_bool(wire, &hello->is_probe);
-    return wire_skip(wire, NULL);
+        return unpack_read_bool(reader, &hello->is_probe);
+    return unpack_skip(reader, NULL);
 }
 
 enum result hello_decode(struct slice body, struct hello *ret_hello, struct error *err)
 {
     struct hello hello = {0};
-    struct wire wire;
+    struct unpack_reader reader;
     size_t count;
 
-    wire_init(&wire, body);
-    if (!wire_read_map(&wire, &count))
+    unpack_reader_init(&reader, body);
+    if (!unpack_read_map(&reader, &count))
         return error_set(err, GW_MALFORMED, "hello: not a map");
     for (size_t i = 0; i < count; i++) {
         struct slice key;
-        if (!wire_read_string(&wire, &key) || !read_field(&wire, key, &hello))
+        if (!unpack_read_string(&reader, &key) || !read_field(&reader, key, &hello))
             return error_set(err, GW_MALFORMED, "hello: field %zu is malformed", i + 1);
     }
-    if (wire.rest.size != 0 || hello.protocol == 0 || hello.id == 0)
+    if (reader.rest.size != 0 || hello.protocol == 0 || hello.id == 0)
         return error_set(err, GW_MALFORMED, "hello: incomplete");
     *ret_hello = hello;
     return GW_OK;

@@ -6,10 +6,10 @@
 
 #include <stdint.h>
 
-#define MEMBER_PEERS   32
-#define MEMBER_ADDRESS 272
-#define MEMBER_SEEDS   32
-#define MEMBER_FAILURE 200
+#define PEER_MAX          32
+#define PEER_ADDRESS_SIZE 272
+#define PEER_SEEDS_MAX    32
+#define PEER_FAILURE_SIZE 200
 
 struct member_counters { /* all monotonic */
     uint64_t frames_in, frames_out, bytes_in, bytes_out, malformed, links_opened,
@@ -19,7 +19,7 @@ struct member_counters { /* all monotonic */
 /* The parts of a node record that dialling and membership changes need. */
 struct member_node {
     uint64_t id;
-    char address[MEMBER_ADDRESS]; /* "host:port" */
+    char address[PEER_ADDRESS_SIZE]; /* "host:port" */
     enum membership_plan_request wish;
     uint64_t region; /* hash of the region's name */
 };

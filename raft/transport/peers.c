@@ -1,5 +1,5 @@
 /* Manages the peer connections; peers_frame.c handles their frames. Peers are found by a
- * linear search, because there are at most MEMBER_PEERS and a frame costs far more.
+ * linear search, because there are at most PEER_MAX and a frame costs far more.
  *
  * Every node sends its status to every other, once a second and on change, so any node can
  * report the last known state when there is no leader. */
@@ -22,7 +22,7 @@
 
 struct peer *peers_find(struct peers *peers, uint64_t id)
 {
-    for (size_t i = 0; i < MEMBER_PEERS; i++) {
+    for (size_t i = 0; i < PEER_MAX; i++) {
         if (peers->items[i].id == id && id != 0)
             return &peers->items[i];
     }
@@ -35,7 +35,7 @@ static struct peer *peer_make(struct peers *peers, uint64_t id)
 
     if (peer != NULL)
         return peer;
-    for (size_t i = 0; i < MEMBER_PEERS; i++) {
+    for (size_t i = 0; i < PEER_MAX; i++) {
         peer = &peers->items[i];
         if (peer->id != 0)
             continue;
@@ -167,7 +167,7 @@ static enum result on_hello(struct link *link, const struct hello *hello, void *
     if (peer == NULL)
         peer = peer_make(peers, hello->id);
     if (peer == NULL)
-        return error_set(err, GW_LIMIT, "more than %d peers", MEMBER_PEERS);
+        return error_set(err, GW_LIMIT, "more than %d peers", PEER_MAX);
 
     if (link->ours.is_probe || hello->is_probe)
         return end_probe(peers, peer, link, err);
@@ -266,7 +266,7 @@ static void on_closed(struct link *link, const struct error *why, void *owner)
         schedule_redial(peers, peer, class);
         if (why->code == GW_UNAUTHORISED) {
             snprintf(peer->handshake_failure, sizeof peer->handshake_failure, "%.*s",
-                     MEMBER_FAILURE - 1, why->text);
+                     PEER_FAILURE_SIZE - 1, why->text);
             peer->handshake_failure_until_ms = loop_now_ms(peers->loop) + FAILURE_SHOWN_MS;
         }
     }
@@ -372,7 +372,7 @@ void peers_close(struct peers *peers)
     list_each (&peers->strangers, link)
         link_close(container_of(link, struct link, member_link), GW_CLOSED,
                    "this node is shutting down");
-    for (size_t i = 0; i < MEMBER_PEERS; i++) {
+    for (size_t i = 0; i < PEER_MAX; i++) {
         for (int class = 0; class < 2; class ++) {
             if (peers->items[i].links[class] != NULL)
                 link_close(peers->items[i].links[class], GW_CLOSED,
@@ -391,7 +391,7 @@ bool peers_is_closed(const struct peers *peers)
 
 void peers_deinit(struct peers *peers)
 {
-    for (size_t i = 0; i < MEMBER_PEERS; i++) {
+    for (size_t i = 0; i < PEER_MAX; i++) {
         if (peers->items[i].id != 0)
             buffer_deinit(&peers->items[i].status);
     }
@@ -461,7 +461,7 @@ void peers_tick(struct peers *peers, uint64_t now_ms)
 
     if (peers->is_closing)
         return;
-    for (size_t i = 0; i < MEMBER_PEERS; i++) {
+    for (size_t i = 0; i < PEER_MAX; i++) {
         struct peer *peer = &peers->items[i];
         if (peer->id == 0 || peer->id == peers->ours.id)
             continue;
@@ -531,7 +531,7 @@ static void forget(struct peers *peers, struct peer *peer)
 void peers_nodes(struct peers *peers, const struct member_node *nodes, size_t count,
                  uint64_t visible)
 {
-    for (size_t i = 0; i < MEMBER_PEERS; i++)
+    for (size_t i = 0; i < PEER_MAX; i++)
         peers->items[i].is_known = false;
     for (size_t i = 0; i < count; i++) {
         if (nodes[i].id == peers->ours.id)
@@ -547,7 +547,7 @@ void peers_nodes(struct peers *peers, const struct member_node *nodes, size_t co
     }
     peers->has_nodes = count > 0;
     peers->nodes_visible = visible;
-    for (size_t i = 0; i < MEMBER_PEERS; i++) {
+    for (size_t i = 0; i < PEER_MAX; i++) {
         struct peer *peer = &peers->items[i];
         if (peer->id != 0 && !peer->is_known && peer->id <= visible && peers->has_nodes)
             forget(peers, peer);

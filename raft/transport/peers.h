@@ -19,18 +19,18 @@
 
 struct peer {
     uint64_t id; /* 0: a free slot */
-    char address[MEMBER_ADDRESS];
-    char hints[2][MEMBER_ADDRESS]; /* by class: dialled once instead of `address` */
+    char address[PEER_ADDRESS_SIZE];
+    char hints[2][PEER_ADDRESS_SIZE]; /* by class: dialled once instead of `address` */
     struct clones clones;
-    char clone_address[MEMBER_ADDRESS]; /* as the refused process advertises it */
-    bool is_known;                      /* among the node records */
-    struct link *links[2];              /* by class; ready ones */
+    char clone_address[PEER_ADDRESS_SIZE]; /* as the refused process advertises it */
+    bool is_known;                         /* among the node records */
+    struct link *links[2];                 /* by class; ready ones */
     struct link *dialling[2];
     uint64_t redial_ms[2];
     uint32_t backoff_ms[2];
     uint64_t seen_ms;
-    char handshake_failure[MEMBER_FAILURE]; /* the last one of a dialled link */
-    uint64_t handshake_failure_until_ms;    /* how long it is reported */
+    char handshake_failure[PEER_FAILURE_SIZE]; /* the last one of a dialled link */
+    uint64_t handshake_failure_until_ms;       /* how long it is reported */
     struct buffer status;
 };
 
@@ -57,7 +57,7 @@ struct peers {
     struct alpn_mux alpn_mux; /* separates peer connections from relay connections */
     const struct peers_events *events;
     void *owner;
-    struct peer items[MEMBER_PEERS];
+    struct peer items[PEER_MAX];
     struct list_link
         strangers; /* links before their hello, join links, and one-off dials */
     size_t unidentified_count;
@@ -72,7 +72,7 @@ struct peers {
     } told[PEERS_LOGGED_MAX];
     size_t link_count;       /* alive, closing ones too */
     uint64_t clone_until_ms; /* until then this process is known to be a clone */
-    char seeds[MEMBER_SEEDS][MEMBER_ADDRESS];
+    char seeds[PEER_SEEDS_MAX][PEER_ADDRESS_SIZE];
     size_t seed_count;
     uint64_t searched_ms, seeds_probed_ms;
     size_t cut_count;
@@ -124,7 +124,7 @@ bool peer_is_connected(const struct peer *peer);
 uint64_t peer_seen_ms(const struct peer *peer);
 
 /* peers_address.c */
-/* Addresses to probe while a peer is missing; copied, MEMBER_SEEDS at most. */
+/* Addresses to probe while a peer is missing; copied, PEER_SEEDS_MAX at most. */
 void peers_seeds(struct peers *peers, const struct slice *seeds, size_t count);
 /* Notes an address to try for a peer that is not connected. `peer` may be NULL. */
 void peers_hint(struct peer *peer, struct slice address);

@@ -3,7 +3,8 @@
  * A hint is an address to try once before the recorded one. Hints come from probes of
  * `peer.seeds`, from probes that arrive here, and from the address lists that connected
  * peers send. A hint proves nothing: every link is verified by the peer's certificate. Once
- * there is a leader, each node records its own address (node/control/core/node_status.c). */
+ * there is a leader, each node records its own address (node/control/core/node_status.c).
+ */
 #include "raft/transport/peers.h"
 
 #include "base/unpack.h"
@@ -20,33 +21,33 @@ static bool is_missing(const struct peer *peer)
 
 void peers_hint(struct peer *peer, struct slice address)
 {
-    if (peer == NULL || !is_missing(peer) || address.size >= MEMBER_ADDRESS ||
+    if (peer == NULL || !is_missing(peer) || address.size >= PEER_ADDRESS_SIZE ||
         slice_equal(address, slice_from_string(peer->address)))
         return;
     for (int class = 0; class < 2; class ++)
-        snprintf(peer->hints[class], MEMBER_ADDRESS, "%.*s", SLICE_ARG(address));
+        snprintf(peer->hints[class], PEER_ADDRESS_SIZE, "%.*s", SLICE_ARG(address));
 }
 
 void peers_seeds(struct peers *peers, const struct slice *seeds, size_t count)
 {
-    peers->seed_count = count < MEMBER_SEEDS ? count : MEMBER_SEEDS;
+    peers->seed_count = count < PEER_SEEDS_MAX ? count : PEER_SEEDS_MAX;
     for (size_t i = 0; i < peers->seed_count; i++)
-        snprintf(peers->seeds[i], MEMBER_ADDRESS, "%.*s", SLICE_ARG(seeds[i]));
+        snprintf(peers->seeds[i], PEER_ADDRESS_SIZE, "%.*s", SLICE_ARG(seeds[i]));
 }
 
 enum result peers_take_addresses(struct peers *peers, struct slice body)
 {
-    struct wire wire;
+    struct unpack_reader reader;
     size_t count;
 
-    wire_init(&wire, body);
-    if (!wire_read_map(&wire, &count))
+    unpack_reader_init(&reader, body);
+    if (!unpack_read_map(&reader, &count))
         return GW_MALFORMED;
     for (; count > 0; count--) {
         struct slice address;
         uint64_t id;
 
-        if (!wire_read_u64(&wire, &id) || !wire_read_string(&wire, &address))
+        if (!unpack_read_u64(&reader, &id) || !unpack_read_string(&reader, &address))
             return GW_MALFORMED;
         peers_hint(peers_find(peers, id), address);
     }
@@ -57,11 +58,11 @@ enum result peers_take_addresses(struct peers *peers, struct slice body)
  * nodes that moved could both reach a third and never each other. */
 static void share_addresses(struct peers *peers)
 {
-    struct link *links[MEMBER_PEERS];
+    struct link *links[PEER_MAX];
     struct buffer body;
     size_t count = 0;
 
-    for (size_t i = 0; i < MEMBER_PEERS; i++)
+    for (size_t i = 0; i < PEER_MAX; i++)
         if (peers->items[i].id != 0 && peers->items[i].links[PEER_BULK] != NULL)
             links[count++] = peers->items[i].links[PEER_BULK];
     if (count < 2)
@@ -80,7 +81,7 @@ static void share_addresses(struct peers *peers)
 
 static bool misses_a_peer(const struct peers *peers)
 {
-    for (size_t i = 0; i < MEMBER_PEERS; i++)
+    for (size_t i = 0; i < PEER_MAX; i++)
         if (peers->items[i].id != 0 && peers->items[i].is_known &&
             is_missing(&peers->items[i]))
             return true;
@@ -91,7 +92,7 @@ static bool misses_a_peer(const struct peers *peers)
  * seed may lead to that peer. */
 static bool is_linked_to_older_version(const struct peers *peers)
 {
-    for (size_t i = 0; i < MEMBER_PEERS; i++) {
+    for (size_t i = 0; i < PEER_MAX; i++) {
         const struct link *link = peers->items[i].links[PEER_CONSENSUS];
 
         if (peers->items[i].id != 0 && link != NULL && link->theirs.instance == 0)

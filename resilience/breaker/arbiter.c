@@ -68,7 +68,7 @@ struct arbiter *arbiter_new(const struct arbiter_options *options)
     if (arbiter == NULL)
         return NULL;
     arbiter->options = *options;
-    arbiter_pace(arbiter, (struct rate){options->rate_per_s, 1000}, options->burst);
+    arbiter_set_rate(arbiter, (struct rate){options->rate_per_s, 1000}, options->burst);
     table_init(&arbiter->subjects);
     list_init(&arbiter->ready);
     list_init(&arbiter->proposed);
@@ -208,7 +208,7 @@ void arbiter_record(struct arbiter *arbiter, struct slice key,
     make_ready(subject);
 }
 
-void arbiter_pace(struct arbiter *arbiter, struct rate rate, uint64_t burst)
+void arbiter_set_rate(struct arbiter *arbiter, struct rate rate, uint64_t burst)
 {
     if (rate.count == 0) /* an open breaker must be able to close */
         rate = (struct rate){1, 1000};
@@ -275,7 +275,8 @@ static void hear_claim(struct subject *subject, const struct message_item *item,
         (struct claim){item->vote.node, item->number, item->timeout_ms, now_ms};
 }
 
-void arbiter_hear(struct arbiter *arbiter, const struct message_item *item, uint64_t now_ms)
+void arbiter_receive(struct arbiter *arbiter, const struct message_item *item,
+                     uint64_t now_ms)
 {
     struct breaker_rules rules;
     struct subject *subject = table_get(&arbiter->subjects, item->key);

@@ -39,7 +39,7 @@ struct arbiter_options {
     /* Returns the rules for a key; false if the key is not in the configuration. */
     bool (*rules)(void *owner, struct slice key, struct breaker_rules *ret_rules);
     void *owner;
-    uint64_t rate_per_s, burst; /* acts; until arbiter_pace is called */
+    uint64_t rate_per_s, burst; /* acts; until arbiter_set_rate is called */
 };
 
 /* NULL without memory. */
@@ -55,13 +55,13 @@ void arbiter_nodes(struct arbiter *arbiter, const struct arbiter_node *nodes, si
 void arbiter_record(struct arbiter *arbiter, struct slice key,
                     const struct breaker *breaker);
 /* Sets the rate limit and burst for actions, from Cluster.verdicts. */
-void arbiter_pace(struct arbiter *arbiter, struct rate rate, uint64_t burst);
+void arbiter_set_rate(struct arbiter *arbiter, struct rate rate, uint64_t burst);
 /* Call after a configuration change. The rules are fetched again, and records with outdated
  * rules are updated. */
 void arbiter_revise(struct arbiter *arbiter);
 /* Takes a node's report. Only members of the key's region count. */
-void arbiter_hear(struct arbiter *arbiter, const struct message_item *item,
-                  uint64_t now_ms);
+void arbiter_receive(struct arbiter *arbiter, const struct message_item *item,
+                     uint64_t now_ms);
 
 struct arbiter_ask {
     uint64_t node;

@@ -102,7 +102,7 @@ static void grant(struct breaker *breaker, const struct breaker_act *act,
 static bool is_leased(const struct breaker *breaker, uint64_t now_ms)
 {
     return breaker->lease.epoch != 0 && now_ms < breaker->lease.until_ms &&
-           !GW_PLANTED("probe-two-holders");
+           !GW_INJECTED_BUG("probe-two-holders");
 }
 
 static void make_void(struct breaker *breaker)
@@ -160,7 +160,7 @@ static uint32_t forgiven(const struct breaker *breaker, const struct breaker_act
     uint64_t possible = decay_ms > 0 ? (now_ms - breaker->since_ms) / decay_ms : UINT32_MAX;
     uint32_t seen = 0;
 
-    if (GW_PLANTED("backoff-by-clock"))
+    if (GW_INJECTED_BUG("backoff-by-clock"))
         return possible < breaker->level ? (uint32_t)possible : breaker->level;
     for (size_t i = 0; i < act->vote_count; i++)
         if (act->votes[i].decays > seen)
@@ -191,7 +191,7 @@ static enum breaker_outcome trip(struct breaker *breaker, const struct breaker_a
         !rules->is_shared || (!is_endpoint && !rules->is_enabled))
         return BREAKER_SAME;
     struct tally tally = count_votes(breaker, act, input);
-    if (!tally.is_open && !GW_PLANTED("verdict-unproven"))
+    if (!tally.is_open && !GW_INJECTED_BUG("verdict-unproven"))
         return BREAKER_SAME;
     if (egress_breaker_is_key(input->key) && !egress_breaker_has_evidence(act))
         return BREAKER_SAME;
@@ -261,7 +261,7 @@ static enum breaker_outcome claim(struct breaker *breaker, const struct breaker_
 {
     if (!is_claim(act) || !breaker_grants(breaker, act->node, input->now_ms))
         return BREAKER_SAME;
-    if (GW_PLANTED("lapse-is-failure") && breaker->lease.epoch != 0) {
+    if (GW_INJECTED_BUG("lapse-is-failure") && breaker->lease.epoch != 0) {
         breaker->lease = (struct breaker_lease){0};
         raise_level(breaker);
         open_for(breaker, BREAKER_BY_PROBE, input);
@@ -310,7 +310,7 @@ static enum breaker_outcome end_series(struct breaker *breaker,
                (has_failed_trial || breaker->cause != CAUSE_REQUESTS)) {
         open_for(breaker, BREAKER_BY_PROBE, input);
         skip_backoff(breaker, input);
-    } else if (GW_PLANTED("backoff-while-down") && breaker->cause != CAUSE_REQUESTS) {
+    } else if (GW_INJECTED_BUG("backoff-while-down") && breaker->cause != CAUSE_REQUESTS) {
         raise_level(breaker);
         open_for(breaker, BREAKER_BY_PROBE, input);
     }

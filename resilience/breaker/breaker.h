@@ -190,7 +190,7 @@ bool breaker_unpack(struct slice bytes, struct breaker *ret_breaker);
 bool breaker_act_is_extended(const struct breaker_act *act);
 void breaker_act_pack(struct buffer *out, const struct breaker_act *act);
 /* `rules` and `votes` (VOTES_MAX) are storage for the action's. Slices borrow the bytes. */
-bool breaker_act_unpack(struct wire *in, struct breaker_act *ret_act,
+bool breaker_act_unpack(struct unpack_reader *in, struct breaker_act *ret_act,
                         struct breaker_rules *rules, struct node_vote *votes);
 
 #endif

@@ -14,11 +14,11 @@ static void pack_lease(struct buffer *out, const struct breaker_lease *lease)
     pack_bool(out, lease->is_void);
 }
 
-static bool read_lease(struct wire *in, struct breaker_lease *lease)
+static bool read_lease(struct unpack_reader *in, struct breaker_lease *lease)
 {
-    return wire_open_array(in, 5) && wire_read_u64(in, &lease->epoch) &&
-           wire_read_u64(in, &lease->node) && wire_read_u64(in, &lease->claim) &&
-           wire_read_u64(in, &lease->until_ms) && wire_read_bool(in, &lease->is_void);
+    return unpack_open_array(in, 5) && unpack_read_u64(in, &lease->epoch) &&
+           unpack_read_u64(in, &lease->node) && unpack_read_u64(in, &lease->claim) &&
+           unpack_read_u64(in, &lease->until_ms) && unpack_read_bool(in, &lease->is_void);
 }
 
 void breaker_pack(struct buffer *out, const struct breaker *breaker)
@@ -52,25 +52,25 @@ void breaker_pack(struct buffer *out, const struct breaker *breaker)
         pack_u64(out, breaker->cause);
 }
 
-static bool read_suspects(struct wire *in, struct breaker *breaker)
+static bool read_suspects(struct unpack_reader *in, struct breaker *breaker)
 {
     size_t count;
 
-    if (!wire_read_array(in, &count) || count % 2 != 0 || count > 2 * BREAKER_SUSPECTS)
+    if (!unpack_read_array(in, &count) || count % 2 != 0 || count > 2 * BREAKER_SUSPECTS)
         return false;
     breaker->suspect_count = count / 2;
     for (size_t i = 0; i < breaker->suspect_count; i++)
-        if (!wire_read_u64(in, &breaker->suspects[i].node) ||
-            !wire_read_u64(in, &breaker->suspects[i].until_ms))
+        if (!unpack_read_u64(in, &breaker->suspects[i].node) ||
+            !unpack_read_u64(in, &breaker->suspects[i].until_ms))
             return false;
     return true;
 }
 
-static bool read_text(struct wire *in, char *out, size_t size)
+static bool read_text(struct unpack_reader *in, char *out, size_t size)
 {
     struct slice text;
 
-    if (!wire_read_string(in, &text) || text.size >= size)
+    if (!unpack_read_string(in, &text) || text.size >= size)
         return false;
     memcpy(out, text.data, text.size);
     out[text.size] = '\0';
@@ -82,24 +82,25 @@ bool breaker_unpack(struct slice bytes, struct breaker *ret_breaker)
     struct breaker breaker = {.state = BREAKER_CLOSED};
     uint32_t version, state, reason, cause = CAUSE_REQUESTS;
     size_t count;
-    struct wire in;
+    struct unpack_reader in;
 
-    wire_init(&in, bytes);
-    if (!wire_read_array(&in, &count) || count < 18 || !wire_read_u32(&in, &version) ||
-        version != VERSION || !wire_read_u32(&in, &state) ||
-        state > BREAKER_FORCED_CLOSED || !wire_read_u32(&in, &reason) ||
-        reason > BREAKER_BY_DRAIN || !wire_read_u64(&in, &breaker.since_ms) ||
-        !wire_read_u64(&in, &breaker.index) || !wire_read_u32(&in, &breaker.level) ||
-        !wire_read_u64(&in, &breaker.next_ms) || !read_lease(&in, &breaker.lease) ||
-        !wire_read_u32(&in, &breaker.successes) || !wire_read_u64(&in, &breaker.doubted) ||
-        !wire_read_u32(&in, &breaker.step) || !wire_read_u64(&in, &breaker.stepped_ms) ||
-        !wire_read_u64(&in, &breaker.edited_ms) || !rules_unpack(&in, &breaker.rules) ||
+    unpack_reader_init(&in, bytes);
+    if (!unpack_read_array(&in, &count) || count < 18 || !unpack_read_u32(&in, &version) ||
+        version != VERSION || !unpack_read_u32(&in, &state) ||
+        state > BREAKER_FORCED_CLOSED || !unpack_read_u32(&in, &reason) ||
+        reason > BREAKER_BY_DRAIN || !unpack_read_u64(&in, &breaker.since_ms) ||
+        !unpack_read_u64(&in, &breaker.index) || !unpack_read_u32(&in, &breaker.level) ||
+        !unpack_read_u64(&in, &breaker.next_ms) || !read_lease(&in, &breaker.lease) ||
+        !unpack_read_u32(&in, &breaker.successes) ||
+        !unpack_read_u64(&in, &breaker.doubted) || !unpack_read_u32(&in, &breaker.step) ||
+        !unpack_read_u64(&in, &breaker.stepped_ms) ||
+        !unpack_read_u64(&in, &breaker.edited_ms) || !rules_unpack(&in, &breaker.rules) ||
         !read_suspects(&in, &breaker) ||
         !votes_unpack(&in, breaker.votes, &breaker.vote_count) ||
         !read_text(&in, breaker.actor, sizeof breaker.actor) ||
         !read_text(&in, breaker.note, sizeof breaker.note) ||
         count != (rules_are_extended(&breaker.rules) ? 19 : 18) ||
-        (count == 19 && !wire_read_u32(&in, &cause)) || cause > CAUSE_UNHEALTHY ||
+        (count == 19 && !unpack_read_u32(&in, &cause)) || cause > CAUSE_UNHEALTHY ||
         in.rest.size > 0)
         return false;
     breaker.cause = (enum breaker_cause)cause;
@@ -159,29 +160,29 @@ static bool is_whole(const struct breaker_act *act)
     }
 }
 
-bool breaker_act_unpack(struct wire *in, struct breaker_act *ret_act,
+bool breaker_act_unpack(struct unpack_reader *in, struct breaker_act *ret_act,
                         struct breaker_rules *rules, struct node_vote *votes)
 {
     struct breaker_act act = {.votes = votes};
     struct verdict_key parts;
     uint32_t type;
 
-    if (!wire_open_array(in, 15) || !wire_read_u32(in, &type) || type < ACT_TRIP ||
-        type > ACT_DRAIN || !wire_read_string(in, &act.key) ||
-        !verdict_key_parse(act.key, &parts) || !wire_read_u64(in, &act.basis) ||
-        !wire_read_u64(in, &act.node) || !wire_read_u64(in, &act.epoch) ||
-        !wire_read_u64(in, &act.number) || !wire_read_u64(in, &act.timeout_ms) ||
-        !wire_read_u64(in, &act.for_ms) || !wire_read_u32(in, &act.step) ||
-        !wire_read_bool(in, &act.is_good) || !wire_read_bool(in, &act.is_alone))
+    if (!unpack_open_array(in, 15) || !unpack_read_u32(in, &type) || type < ACT_TRIP ||
+        type > ACT_DRAIN || !unpack_read_string(in, &act.key) ||
+        !verdict_key_parse(act.key, &parts) || !unpack_read_u64(in, &act.basis) ||
+        !unpack_read_u64(in, &act.node) || !unpack_read_u64(in, &act.epoch) ||
+        !unpack_read_u64(in, &act.number) || !unpack_read_u64(in, &act.timeout_ms) ||
+        !unpack_read_u64(in, &act.for_ms) || !unpack_read_u32(in, &act.step) ||
+        !unpack_read_bool(in, &act.is_good) || !unpack_read_bool(in, &act.is_alone))
         return false;
     act.type = (enum breaker_act_type)type;
-    if (!wire_take_nil(in)) {
+    if (!unpack_take_nil(in)) {
         if (!rules_unpack(in, rules))
             return false;
         act.rules = rules;
     }
-    if (!votes_unpack(in, votes, &act.vote_count) || !wire_read_string(in, &act.actor) ||
-        act.actor.size >= BREAKER_ACTOR_SIZE || !wire_read_string(in, &act.note) ||
+    if (!votes_unpack(in, votes, &act.vote_count) || !unpack_read_string(in, &act.actor) ||
+        act.actor.size >= BREAKER_ACTOR_SIZE || !unpack_read_string(in, &act.note) ||
         act.note.size >= BREAKER_NOTE_SIZE || !is_whole(&act))
         return false;
     *ret_act = act;

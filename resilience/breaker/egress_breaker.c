@@ -34,7 +34,7 @@ void egress_breaker_rules(struct breaker_rules *ret_rules,
 bool egress_breaker_is_bad(const struct breaker_rules *rules, uint32_t bad,
                            uint32_t services)
 {
-    if (GW_PLANTED("way-for-one"))
+    if (GW_INJECTED_BUG("way-for-one"))
         return bad > 0;
     return rules->is_enabled && bad >= rules->min_requests &&
            (uint64_t)bad * GW_SHARE_ALL > (uint64_t)rules->ratio * services;

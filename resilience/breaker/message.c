@@ -25,19 +25,19 @@ void message_pack(struct buffer *out, const struct message_item *items, size_t c
     }
 }
 
-static bool read_item(struct wire *in, struct message_item *ret_item)
+static bool read_item(struct unpack_reader *in, struct message_item *ret_item)
 {
     struct message_item item = {.key = {"", 0}};
     struct verdict_key parts;
     uint32_t type;
 
-    if (!wire_open_array(in, 8) || !wire_read_u32(in, &type) || type < MESSAGE_VOTE ||
-        type > MESSAGE_ASK || !wire_read_string(in, &item.key) ||
+    if (!unpack_open_array(in, 8) || !unpack_read_u32(in, &type) || type < MESSAGE_VOTE ||
+        type > MESSAGE_ASK || !unpack_read_string(in, &item.key) ||
         !verdict_key_parse(item.key, &parts) ||
-        (!wire_take_nil(in) && !vote_unpack(in, &item.vote)) ||
-        !wire_read_u64(in, &item.epoch) || !wire_read_u64(in, &item.number) ||
-        !wire_read_u64(in, &item.timeout_ms) || !wire_read_u32(in, &item.step) ||
-        !wire_read_bool(in, &item.is_good))
+        (!unpack_take_nil(in) && !vote_unpack(in, &item.vote)) ||
+        !unpack_read_u64(in, &item.epoch) || !unpack_read_u64(in, &item.number) ||
+        !unpack_read_u64(in, &item.timeout_ms) || !unpack_read_u32(in, &item.step) ||
+        !unpack_read_bool(in, &item.is_good))
         return false;
     item.type = (enum message_type)type;
     *ret_item = item;
@@ -47,13 +47,13 @@ static bool read_item(struct wire *in, struct message_item *ret_item)
 bool message_unpack(struct slice bytes, uint64_t from,
                     struct message_item items[MESSAGE_ITEMS], size_t *ret_count)
 {
-    struct wire in;
+    struct unpack_reader in;
     size_t count;
 
     if (bytes.size == 0 || bytes.data[0] != MESSAGE_FIRST_BYTE)
         return false;
-    wire_init(&in, slice_from(bytes, 1));
-    if (!wire_read_array(&in, &count) || count > MESSAGE_ITEMS)
+    unpack_reader_init(&in, slice_from(bytes, 1));
+    if (!unpack_read_array(&in, &count) || count > MESSAGE_ITEMS)
         return false;
     for (size_t i = 0; i < count; i++) {
         if (!read_item(&in, &items[i]))

@@ -38,7 +38,7 @@ struct observer *observer_new(const struct observer_hooks *hooks, uint64_t node,
 /* Older runtime configs may still use the last published decision. */
 static void publish_all(struct observer *observer, struct observed *observed)
 {
-    const struct observer_word all = {.share = GW_SHARE_ALL};
+    const struct observer_decision all = {.share = GW_SHARE_ALL};
 
     if (observed->has_said &&
         (observed->word.share != GW_SHARE_ALL || observed->word.is_panic))
@@ -205,7 +205,7 @@ void observer_led(struct observer *observer, uint64_t leader, uint64_t term,
     observer->term = term;
     if (leader != 0) {
         observer->is_alone = false;
-        observer_tell_again(observer);
+        observer_report_again(observer);
     }
 }
 

@@ -51,7 +51,7 @@ struct observer_service {
 
 enum observer_by { OBSERVER_BY_CLUSTER, OBSERVER_BY_NODE, OBSERVER_BY_OPERATOR };
 /* The decision on a key, as published to the workers. */
-struct observer_word {
+struct observer_decision {
     uint32_t share;  /* of requests allowed, in 1/10,000 */
     bool is_panic;   /* a Service with too few endpoints left */
     bool is_drained; /* an endpoint: see breaker_is_drained */
@@ -88,7 +88,7 @@ struct observer_hooks {
     /* Returns the tag that identifies the key to the hooks below; NULL: out of memory. */
     void *(*open)(void *owner, struct slice name);
     void (*close)(void *owner, void *tag);
-    void (*say)(void *owner, void *tag, const struct observer_word *word);
+    void (*say)(void *owner, void *tag, const struct observer_decision *word);
     void (*probe)(void *owner, void *tag, const struct observer_probe *probe);
     /* When a request was last rejected; 0: never. */
     uint64_t (*asked_ms)(void *owner, void *tag);
@@ -106,7 +106,7 @@ void observer_free(struct observer *observer);
 
 /* Sets the mean rate of batches, from Cluster.verdicts.nodeRate. Until then it is one per
  * OBSERVER_BATCH_MS. */
-void observer_pace(struct observer *observer, struct rate rate);
+void observer_set_rate(struct observer *observer, struct rate rate);
 /* Call after a configuration change. Drops the keys that no longer exist. */
 void observer_configured(struct observer *observer);
 /* Sets the current leader and term; 0: no leader. Idempotent. */
@@ -121,15 +121,15 @@ enum failure_kind {
     FAILURE_REQUEST,     /* an error status, a response timeout or a reset */
     FAILURE_SERVER_ERROR /* a 5xx that only counts against an endpoint */
 };
-/* The outcomes of requests to an endpoint or on a route: see struct health_state_news. */
-struct observer_news {
+/* The outcomes of requests to an endpoint or on a route: see struct health_outcomes. */
+struct observer_outcomes {
     struct slice name;
     uint32_t good, bad;
     uint64_t client, well;
     enum failure_kind kind; /* of the failures */
     struct slice route;     /* of an endpoint's failures: "SERVICE:ROUTE"; or empty */
 };
-void observer_hear(struct observer *observer, const struct observer_news *news,
+void observer_hear(struct observer *observer, const struct observer_outcomes *news,
                    const struct observer_time *time);
 
 enum observer_outcome {
@@ -157,11 +157,11 @@ bool observer_may_check(const struct observer *observer, struct slice name);
 /* Whether the open egress breaker blocks this Service. */
 bool observer_is_cut(const struct observer *observer, struct slice name);
 /* Whether an egress probe may go to this Service. Not while it has its own probe. */
-bool observer_is_on_way(const struct observer *observer, struct slice name);
+bool observer_egress_may_probe(const struct observer *observer, struct slice name);
 /* Whether an egress probe may use one of this Service's requests. Not if its own breaker
  * may need one: a Service offers one trial at a time, and a displaced trial would count as
  * failed. */
-bool observer_lends_calls(const struct observer *observer, struct slice name);
+bool observer_egress_may_use_request(const struct observer *observer, struct slice name);
 /* The leader requests a fresh vote on a key (MESSAGE_ASK). */
 void observer_asked(struct observer *observer, struct slice key,
                     const struct observer_time *time);
@@ -173,7 +173,7 @@ void observer_turn(struct observer *observer, const struct observer_time *time);
 size_t observer_batch(struct observer *observer, struct message_item items[MESSAGE_ITEMS],
                       const struct observer_time *time);
 /* Sends everything again, because recent batches may have been lost. */
-void observer_tell_again(struct observer *observer);
+void observer_report_again(struct observer *observer);
 
 struct observer_counters { /* all monotonic */
     uint64_t batches, votes, claims, probes, declined, late;
@@ -182,7 +182,7 @@ struct observer_counters observer_counters(const struct observer *observer);
 /* This node's own view of a key, for display. Returns false if it has none. */
 struct observer_view {
     struct node_vote vote;
-    struct observer_word word;
+    struct observer_decision word;
     bool is_alone; /* without a quorum, or by Service.breaker.scope */
 };
 bool observer_view(const struct observer *observer, struct slice name,

@@ -133,7 +133,7 @@ void egress_turn(struct observer *observer, const struct observer_time *time)
     if (!observer->is_alone) {
         if (is_other ||
             (vote == VOTE_BAD && time->now_ms >= path->told_ms + OBSERVER_AGAIN_MS))
-            observed_tell(observer, path, TELL_VOTE);
+            observed_mark_for_report(observer, path, TELL_VOTE);
         probe_turn(observer, path, time);
     }
     if (list_is_empty(&observer->services) && path->record == NULL && path->tell == 0 &&
@@ -151,13 +151,13 @@ bool observer_is_cut(const struct observer *observer, struct slice name)
 /* If too few Services are blocked to blame egress, reachable ones are probed. Otherwise a
  * permanently dead Service would keep the breaker open forever, and so would having none to
  * probe, as after a restart. */
-bool observer_is_on_way(const struct observer *observer, struct slice name)
+bool observer_egress_may_probe(const struct observer *observer, struct slice name)
 {
     const struct observed *service = observed_find(observer, name);
 
     if (!egress_is_open(observer))
         return false;
-    if (GW_PLANTED("way-by-cut"))
+    if (GW_INJECTED_BUG("way-by-cut"))
         return service != NULL && service->is_cut;
     if (service == NULL) /* no evidence against it */
         return observer->egress_probe_set != EGRESS_PROBE_CUT;
@@ -168,7 +168,7 @@ bool observer_is_on_way(const struct observer *observer, struct slice name)
                 : true);
 }
 
-bool observer_lends_calls(const struct observer *observer, struct slice name)
+bool observer_egress_may_use_request(const struct observer *observer, struct slice name)
 {
     const struct observed *service = observed_find(observer, name);
 

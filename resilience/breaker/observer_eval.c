@@ -158,14 +158,14 @@ static uint64_t next_of(const struct breaker *record, const struct observer_time
            (record->next_ms > time->log_ms ? record->next_ms - time->log_ms : 0);
 }
 
-static struct observer_word word_of(const struct observer *observer,
-                                    const struct observed *observed,
-                                    const struct observer_time *time)
+static struct observer_decision word_of(const struct observer *observer,
+                                        const struct observed *observed,
+                                        const struct observer_time *time)
 {
     const struct breaker *record = observed->record;
-    struct observer_word word = {.share = GW_SHARE_ALL,
-                                 .is_panic = is_panic(observed),
-                                 .is_drained = observed_is_drained(observed)};
+    struct observer_decision word = {.share = GW_SHARE_ALL,
+                                     .is_panic = is_panic(observed),
+                                     .is_drained = observed_is_drained(observed)};
 
     if (record != NULL) {
         word.verdict = record->index;
@@ -208,7 +208,8 @@ static struct observer_word word_of(const struct observer *observer,
 
 /* The remaining time is estimated in every turn, so a difference of a second is not a
  * change. */
-static bool is_same_decision(const struct observer_word *a, const struct observer_word *b)
+static bool is_same_decision(const struct observer_decision *a,
+                             const struct observer_decision *b)
 {
     uint64_t apart_ms =
         a->next_ms > b->next_ms ? a->next_ms - b->next_ms : b->next_ms - a->next_ms;
@@ -222,7 +223,7 @@ static bool is_same_decision(const struct observer_word *a, const struct observe
 static void say(struct observer *observer, struct observed *observed,
                 const struct observer_time *time)
 {
-    struct observer_word word = word_of(observer, observed, time);
+    struct observer_decision word = word_of(observer, observed, time);
 
     if (observed->has_said && is_same_decision(&word, &observed->word))
         return;

@@ -145,7 +145,7 @@ struct observed {
     bool is_check_unreachable; /* endpoint: its last failed check could not connect */
     unsigned tell;             /* bits of enum tell */
 
-    struct observer_word word;
+    struct observer_decision word;
     bool has_said;
 };
 
@@ -210,7 +210,8 @@ bool observed_is_drained(const struct observed *observed);
 /* Whether its checks fail. */
 bool observed_has_fallen(const struct observed *observed, uint64_t now_ms);
 
-void observed_tell(struct observer *observer, struct observed *observed, enum tell what);
+void observed_mark_for_report(struct observer *observer, struct observed *observed,
+                              enum tell what);
 
 /* observer_probe.c */
 void probe_turn(struct observer *observer, struct observed *observed,
@@ -245,7 +246,7 @@ void observed_series_resume(struct observer *observer, struct observed *observed
                             const struct series *before, uint64_t now_ms);
 /* The share that this node lets through although the key is out; usually 0. */
 uint32_t observed_series_share(const struct observed *observed, uint64_t now_ms);
-/* See struct observer_word. `share` is what this node allows. */
+/* See struct observer_decision. `share` is what this node allows. */
 bool observed_allows_extra_trials(const struct observed *observed, uint32_t share);
 
 /* observer_egress.c: after all Services had their turn. */

@@ -91,7 +91,7 @@ static void report(struct observer *observer, struct observed *observed, uint64_
 {
     observed->result.epoch = epoch;
     observed->result.is_good = is_good;
-    observed_tell(observer, observed, TELL_PROBED);
+    observed_mark_for_report(observer, observed, TELL_PROBED);
 }
 
 void probe_follow(struct observer *observer, struct observed *observed,
@@ -150,7 +150,7 @@ static void turn_claim(struct observer *observer, struct observed *observed,
         return;
     observed->claim_ms = time->now_ms + OBSERVER_CLAIM_MS;
     probe_claim(observer, observed, timeout_of(observed, is_call), is_call, time);
-    observed_tell(observer, observed, TELL_CLAIM);
+    observed_mark_for_report(observer, observed, TELL_CLAIM);
 }
 
 /* ---- the others ---- */
@@ -220,7 +220,7 @@ static void look_ended(struct observer *observer, struct observed *observed,
     observed->check_until_ms = time->now_ms + observed->config.rules->evidence_ms;
     if (outcome == OBSERVER_BAD)
         observed->failed_ms = time->now_ms;
-    observed_tell(observer, observed, TELL_VOTE);
+    observed_mark_for_report(observer, observed, TELL_VOTE);
 }
 
 static void lease_ended(struct observer *observer, struct observed *observed,

@@ -6,7 +6,7 @@
  * them. Further ones get a key with their first failure. */
 #define ROUTES_TRACKED 16
 
-static void enter(struct observed *observed, const struct observer_news *news,
+static void enter(struct observed *observed, const struct observer_outcomes *news,
                   uint64_t now_ms)
 {
     const struct breaker_rules *rules = observed->config.rules;
@@ -35,10 +35,10 @@ static void enter(struct observed *observed, const struct observer_news *news,
     observed->errors.at_ms = now_ms;
 }
 
-static void count(struct observed *observed, const struct observer_news *news,
+static void count(struct observed *observed, const struct observer_outcomes *news,
                   uint64_t now_ms)
 {
-    struct observer_news entered = *news;
+    struct observer_outcomes entered = *news;
 
     /* For a Service or a route, a 5xx that is not in breaker.failures is no failure. It
      * stays out of the window, where it would pass for a sign of health. */
@@ -66,7 +66,7 @@ static bool wants_successes(const struct observed *service, const struct observe
            route->window.run > 0 || now_ms < route->failed_ms + rules->window_ms;
 }
 
-static void hear_route(struct observer *observer, const struct observer_news *news,
+static void hear_route(struct observer *observer, const struct observer_outcomes *news,
                        uint64_t now_ms)
 {
     struct observed *service = observed_get(observer, verdict_name_service(news->name));
@@ -87,7 +87,7 @@ static void hear_route(struct observer *observer, const struct observer_news *ne
     count(route, news, now_ms);
 }
 
-void observer_hear(struct observer *observer, const struct observer_news *news,
+void observer_hear(struct observer *observer, const struct observer_outcomes *news,
                    const struct observer_time *time)
 {
     if (news->good == 0 && news->bad == 0)

@@ -10,7 +10,8 @@
 #define BATCH_BURST  4
 #define BATCH_MS_MAX 5000 /* slower votes would be too old to count */
 
-void observed_tell(struct observer *observer, struct observed *observed, enum tell what)
+void observed_mark_for_report(struct observer *observer, struct observed *observed,
+                              enum tell what)
 {
     observed->tell |= what;
     if (!list_is_linked(&observed->telling))
@@ -53,12 +54,12 @@ void vote_turn(struct observer *observer, struct observed *observed,
         return;
     if (is_other ||
         (vote == VOTE_BAD && time->now_ms >= observed->told_ms + OBSERVER_AGAIN_MS))
-        observed_tell(observer, observed, TELL_VOTE);
+        observed_mark_for_report(observer, observed, TELL_VOTE);
     if (record != NULL && record->state == BREAKER_RECOVERING &&
         observed->step_requests > observed->step_told &&
         time->now_ms >= observed->step_ms + record->rules.step_ms &&
         time->now_ms >= observed->told_ms + OBSERVER_CLAIM_MS)
-        observed_tell(observer, observed, TELL_STEP);
+        observed_mark_for_report(observer, observed, TELL_STEP);
 }
 
 void observer_asked(struct observer *observer, struct slice key,
@@ -73,11 +74,11 @@ void observer_asked(struct observer *observer, struct slice key,
         observed_get(observer, slice_sub(key, 0, key.size - parts.region.size - 1));
     if (observed == NULL)
         return;
-    observed_tell(observer, observed, TELL_VOTE);
+    observed_mark_for_report(observer, observed, TELL_VOTE);
     probe_look(observer, observed, time);
 }
 
-void observer_tell_again(struct observer *observer)
+void observer_report_again(struct observer *observer)
 {
     struct list_link *const lists[] = {&observer->endpoints, &observer->services,
                                        &observer->paths};
@@ -87,18 +88,18 @@ void observer_tell_again(struct observer *observer)
             struct observed *observed = container_of(link, struct observed, link);
             observed->claim_ms = 0;
             if (observed->vote.vote != VOTE_IDLE)
-                observed_tell(observer, observed, TELL_VOTE);
+                observed_mark_for_report(observer, observed, TELL_VOTE);
             if (observed->result.epoch != 0)
-                observed_tell(observer, observed, TELL_PROBED);
+                observed_mark_for_report(observer, observed, TELL_PROBED);
             if (observed->step_told > 0)
-                observed_tell(observer, observed, TELL_STEP);
+                observed_mark_for_report(observer, observed, TELL_STEP);
         }
     }
 }
 
 /* ---- batches ---- */
 
-void observer_pace(struct observer *observer, struct rate rate)
+void observer_set_rate(struct observer *observer, struct rate rate)
 {
     const uint64_t batch_ms =
         rate.count == 0 ? BATCH_MS_MAX : (rate.per_ms + rate.count - 1) / rate.count;

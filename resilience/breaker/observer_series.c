@@ -260,7 +260,7 @@ static void release(struct observer *observer, struct observed *observed, uint64
     observed->result.has_failed_trial = observed->lease.has_failed_trial;
     observed->lease.epoch = observed->lease.repeat_ms = 0;
     observed->lease.has_failed_trial = false;
-    observed_tell(observer, observed, TELL_PROBED);
+    observed_mark_for_report(observer, observed, TELL_PROBED);
 }
 
 /* Whether this node's checks have confirmed what the record has only from requests. */
@@ -379,7 +379,7 @@ static void claim_lease(struct observer *observer, struct observed *observed,
                 lease_ms < BREAKER_TIMEOUT_MAX_MS ? (uint32_t)lease_ms
                                                   : BREAKER_TIMEOUT_MAX_MS,
                 false, time);
-    observed_tell(observer, observed, TELL_CLAIM);
+    observed_mark_for_report(observer, observed, TELL_CLAIM);
 }
 
 static bool is_next_prober(const struct observer *observer, const struct observed *observed)
@@ -456,7 +456,7 @@ static void repeat_release(struct observer *observer, struct observed *observed,
     if (observed->result.epoch == 0 || now_ms < observed->lease.repeat_ms)
         return;
     if (observed->lease.repeat_ms != 0)
-        observed_tell(observer, observed, TELL_PROBED);
+        observed_mark_for_report(observer, observed, TELL_PROBED);
     observed->lease.repeat_ms = now_ms + OBSERVER_CLAIM_MS;
 }
 

@@ -179,26 +179,26 @@ void rules_pack(struct buffer *out, const struct breaker_rules *rules)
         pack_u64(out, rules->steps[i]);
 }
 
-bool rules_unpack(struct wire *in, struct breaker_rules *ret_rules)
+bool rules_unpack(struct unpack_reader *in, struct breaker_rules *ret_rules)
 {
     struct breaker_rules rules = {0};
     size_t count = 0;
 
-    if (!wire_read_array(in, &count) ||
+    if (!unpack_read_array(in, &count) ||
         (count != 3 + NUMBERS + 1 && count != 3 + BASIC_NUMBERS + 1) ||
-        !wire_read_u64(in, &rules.revision) || !wire_read_bool(in, &rules.is_enabled) ||
-        !wire_read_bool(in, &rules.is_shared))
+        !unpack_read_u64(in, &rules.revision) || !unpack_read_bool(in, &rules.is_enabled) ||
+        !unpack_read_bool(in, &rules.is_shared))
         return false;
     for (size_t i = 0; i < count - 3 - 1; i++)
-        if (!wire_read_u32(in, (uint32_t *)(void *)((char *)&rules + numbers[i])))
+        if (!unpack_read_u32(in, (uint32_t *)(void *)((char *)&rules + numbers[i])))
             return false;
     if (rules_are_extended(&rules) != (count > 3 + BASIC_NUMBERS + 1))
         return false;
-    if (!wire_read_array(in, &count) || count > RULES_STEPS_MAX)
+    if (!unpack_read_array(in, &count) || count > RULES_STEPS_MAX)
         return false;
     rules.step_count = (uint32_t)count;
     for (size_t i = 0; i < count; i++)
-        if (!wire_read_u32(in, &rules.steps[i]) || rules.steps[i] > GW_SHARE_ALL)
+        if (!unpack_read_u32(in, &rules.steps[i]) || rules.steps[i] > GW_SHARE_ALL)
             return false;
     if (rules.jitter > GW_SHARE_ALL)
         return false;

@@ -69,6 +69,6 @@ uint64_t rules_open_ms(const struct breaker_rules *rules, uint32_t level, struct
                        uint64_t index);
 
 void rules_pack(struct buffer *out, const struct breaker_rules *rules);
-bool rules_unpack(struct wire *in, struct breaker_rules *ret_rules);
+bool rules_unpack(struct unpack_reader *in, struct breaker_rules *ret_rules);
 
 #endif

@@ -45,7 +45,7 @@ static struct window_sum weigh(struct window_sum sum, const struct breaker_rules
 {
     return is_confirmed || rules->client_share >= GW_SHARE_ALL ||
                    (sum.unreachable > 0 && sum.unreachable * 2 >= sum.failures) ||
-                   GW_PLANTED("one-client-trips")
+                   GW_INJECTED_BUG("one-client-trips")
                ? ignoring_clients(sum)
                : sum;
 }
@@ -404,7 +404,7 @@ static bool is_unreachable(const struct observed *service, const struct survey *
  * number of them while another route succeeds. */
 static bool do_most_routes_fail(const struct observed *service, const struct survey *survey)
 {
-    if (list_is_empty(&service->routes) || GW_PLANTED("route-trips-service"))
+    if (list_is_empty(&service->routes) || GW_INJECTED_BUG("route-trips-service"))
         return true;
     return survey->failing_routes >= 2 &&
            (has_set_thresholds(service->config.rules)

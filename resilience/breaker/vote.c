@@ -19,20 +19,20 @@ void vote_pack(struct buffer *out, const struct node_vote *vote)
         pack_bool(out, true);
 }
 
-bool vote_unpack(struct wire *in, struct node_vote *ret_vote)
+bool vote_unpack(struct unpack_reader *in, struct node_vote *ret_vote)
 {
     struct node_vote vote = {0};
     uint32_t word = 0, check = 0;
     size_t count = 0;
 
-    if (!wire_read_array(in, &count) || (count != 8 && count != 9) ||
-        !wire_read_u64(in, &vote.node) || !wire_read_u32(in, &word) || word > VOTE_BAD ||
-        !wire_read_u32(in, &check) || check > CHECK_FAILS ||
-        !wire_read_u64(in, &vote.at_ms) || !wire_read_u32(in, &vote.requests) ||
-        !wire_read_u32(in, &vote.failures) || !wire_read_u32(in, &vote.clients) ||
-        !wire_read_u32(in, &vote.decays))
+    if (!unpack_read_array(in, &count) || (count != 8 && count != 9) ||
+        !unpack_read_u64(in, &vote.node) || !unpack_read_u32(in, &word) ||
+        word > VOTE_BAD || !unpack_read_u32(in, &check) || check > CHECK_FAILS ||
+        !unpack_read_u64(in, &vote.at_ms) || !unpack_read_u32(in, &vote.requests) ||
+        !unpack_read_u32(in, &vote.failures) || !unpack_read_u32(in, &vote.clients) ||
+        !unpack_read_u32(in, &vote.decays))
         return false;
-    if (count == 9 && (!wire_read_bool(in, &vote.is_unreachable) || !vote.is_unreachable))
+    if (count == 9 && (!unpack_read_bool(in, &vote.is_unreachable) || !vote.is_unreachable))
         return false;
     vote.vote = (enum vote)word;
     vote.check = (enum vote_check)check;
@@ -47,11 +47,12 @@ void votes_pack(struct buffer *out, const struct node_vote *votes, size_t count)
         vote_pack(out, &votes[i]);
 }
 
-bool votes_unpack(struct wire *in, struct node_vote votes[VOTES_MAX], size_t *ret_count)
+bool votes_unpack(struct unpack_reader *in, struct node_vote votes[VOTES_MAX],
+                  size_t *ret_count)
 {
     size_t count = 0;
 
-    if (!wire_read_array(in, &count) || count > VOTES_MAX)
+    if (!unpack_read_array(in, &count) || count > VOTES_MAX)
         return false;
     for (size_t i = 0; i < count; i++)
         if (!vote_unpack(in, &votes[i]) || (i > 0 && votes[i].node <= votes[i - 1].node))

@@ -40,10 +40,11 @@ struct node_vote {
 };
 
 void vote_pack(struct buffer *out, const struct node_vote *vote);
-bool vote_unpack(struct wire *in, struct node_vote *ret_vote);
+bool vote_unpack(struct unpack_reader *in, struct node_vote *ret_vote);
 /* A list of votes by ascending node id. Unpacking fails if a node appears twice. */
 void votes_pack(struct buffer *out, const struct node_vote *votes, size_t count);
-bool votes_unpack(struct wire *in, struct node_vote votes[VOTES_MAX], size_t *ret_count);
+bool votes_unpack(struct unpack_reader *in, struct node_vote votes[VOTES_MAX],
+                  size_t *ret_count);
 
 /* The parts of a key. At most one of `endpoint` and `route` is not empty. */
 struct verdict_key {

@@ -25,7 +25,7 @@ static bool is_enough(unsigned bad, const struct tally *tally,
 {
     if (region->nodes == 1)
         return bad >= 1;
-    if (GW_PLANTED("verdict-alone"))
+    if (GW_INJECTED_BUG("verdict-alone"))
         return bad >= 1;
     return bad >= 2 && bad * 2 > bad + tally->well;
 }

@@ -48,7 +48,7 @@ void bucket_add(struct bucket *bucket, uint64_t count, uint64_t at_ns, uint32_t 
 
     if (at_ns >= bucket->due_ns) {
         bucket->due_ns = bucket->start_ns = at_ns;
-    } else if (at_ns < bucket->start_ns && !GW_PLANTED("usage-out-of-order")) {
+    } else if (at_ns < bucket->start_ns && !GW_INJECTED_BUG("usage-out-of-order")) {
         if (price_ns <= bucket->start_ns - at_ns)
             return; /* refilled before the requests that the bucket holds */
         price_ns -= bucket->start_ns - at_ns;

@@ -38,7 +38,7 @@ void quota_record_pack(struct buffer *out, const struct quota_record *record)
     }
     pack_array(out, record->seat_count);
     for (uint32_t i = 0; i < record->seat_count; i++) {
-        const struct quota_seat *seat = &record->seats[i];
+        const struct quota_member *seat = &record->seats[i];
         pack_array(out, 7);
         pack_u64(out, seat->node);
         pack_u64(out, seat->region);
@@ -48,44 +48,45 @@ void quota_record_pack(struct buffer *out, const struct quota_record *record)
     }
 }
 
-static bool read_bounds(struct wire *in, uint32_t most, struct quota_bounds *bounds)
+static bool read_bounds(struct unpack_reader *in, uint32_t most,
+                        struct quota_bounds *bounds)
 {
-    return wire_read_u32(in, &bounds->used) && wire_read_u32(in, &bounds->kept) &&
+    return unpack_read_u32(in, &bounds->used) && unpack_read_u32(in, &bounds->kept) &&
            bounds->used <= bounds->kept && bounds->kept <= most;
 }
 
-static bool read_seat(struct wire *in, struct quota_seat *seat)
+static bool read_seat(struct unpack_reader *in, struct quota_member *seat)
 {
-    return wire_open_array(in, 7) && wire_read_u64(in, &seat->node) &&
-           wire_read_u64(in, &seat->region) &&
+    return unpack_open_array(in, 7) && unpack_read_u64(in, &seat->node) &&
+           unpack_read_u64(in, &seat->region) &&
            read_bounds(in, QUOTA_WHOLE, &seat->shared) &&
            read_bounds(in, QUOTA_WHOLE, &seat->regional) &&
-           wire_read_u32(in, &seat->share) &&
+           unpack_read_u32(in, &seat->share) &&
            (seat->share <= QUOTA_WHOLE || seat->share == QUOTA_BY_DEMAND);
 }
 
 bool quota_record_unpack(struct slice bytes, struct quota_record *ret_record)
 {
     struct quota_record record = {0};
-    struct wire in;
+    struct unpack_reader in;
     uint64_t format;
     size_t ranges, seats;
 
-    wire_init(&in, bytes);
-    if (!wire_open_array(&in, 8) || !wire_read_u64(&in, &format) || format != FORMAT ||
-        !wire_read_u64(&in, &record.version) ||
+    unpack_reader_init(&in, bytes);
+    if (!unpack_open_array(&in, 8) || !unpack_read_u64(&in, &format) || format != FORMAT ||
+        !unpack_read_u64(&in, &record.version) ||
         !read_bounds(&in, LEASE_MAX_MS, &record.ownership_ms) ||
         !read_bounds(&in, LEASE_MAX_MS, &record.grant_ms) ||
-        !wire_read_array(&in, &ranges) || ranges > QUOTA_RANGES ||
+        !unpack_read_array(&in, &ranges) || ranges > QUOTA_RANGES ||
         (ranges > 0 && ranges < QUOTA_SPREAD))
         return false;
     for (; record.range_count < ranges; record.range_count++) {
         struct quota_range *range = &record.ranges[record.range_count];
-        if (!wire_open_array(&in, 3) || !wire_read_u64(&in, &range->region) ||
-            !wire_read_u64(&in, &range->owner) || !wire_read_u64(&in, &range->epoch))
+        if (!unpack_open_array(&in, 3) || !unpack_read_u64(&in, &range->region) ||
+            !unpack_read_u64(&in, &range->owner) || !unpack_read_u64(&in, &range->epoch))
             return false;
     }
-    if (!wire_read_array(&in, &seats) || seats > QUOTA_NODES)
+    if (!unpack_read_array(&in, &seats) || seats > QUOTA_NODES)
         return false;
     for (; record.seat_count < seats; record.seat_count++) {
         if (!read_seat(&in, &record.seats[record.seat_count]))
@@ -108,7 +109,7 @@ uint32_t quota_range_of(const struct quota_record *record, uint64_t region, uint
     return UINT32_MAX;
 }
 
-const struct quota_seat *quota_seat_of(const struct quota_record *record, uint64_t node)
+const struct quota_member *quota_member_of(const struct quota_record *record, uint64_t node)
 {
     for (uint32_t i = 0; i < record->seat_count; i++) {
         if (record->seats[i].node == node)
@@ -154,14 +155,14 @@ static bool is_first_of_region(const struct quota_record *record, uint32_t place
     return true;
 }
 
-struct quota_circle quota_circle_of(const struct quota_record *record,
-                                    const struct quota_seat *seat)
+struct quota_group quota_group_of(const struct quota_record *record,
+                                  const struct quota_member *seat)
 {
     const bool is_fixed = seat->share != QUOTA_BY_DEMAND;
-    struct quota_circle circle = {.parts = is_fixed ? seat->share : QUOTA_WHOLE};
+    struct quota_group circle = {.parts = is_fixed ? seat->share : QUOTA_WHOLE};
 
     for (uint32_t i = 0; i < record->seat_count; i++) {
-        const struct quota_seat *other = &record->seats[i];
+        const struct quota_member *other = &record->seats[i];
         if (is_fixed ? other->region == seat->region : other->share == QUOTA_BY_DEMAND)
             circle.seats |= 1u << i;
         else if (!is_fixed && is_first_of_region(record, i))
@@ -242,7 +243,7 @@ static bool is_free(struct quota_lead *lead, uint64_t owner, uint64_t now_ms)
                            ? heard->answered_ms
                            : lead->began_ms;
 
-    return owner == 0 || GW_PLANTED("quota-early-move") ||
+    return owner == 0 || GW_INJECTED_BUG("quota-early-move") ||
            now_ms >= last_ms + lead->times.move_ms;
 }
 
@@ -353,7 +354,8 @@ static bool relax(struct quota_bounds *bounds, uint32_t wanted)
     return is_changed;
 }
 
-static uint32_t fellows_of(const struct quota_record *record, const struct quota_seat *seat)
+static uint32_t peer_cluster_id(const struct quota_record *record,
+                                const struct quota_member *seat)
 {
     uint32_t fellows = 1;
 
@@ -369,9 +371,9 @@ static bool fit_seats(const struct quota_record *record, struct quota_record *ne
 
     next->seat_count = count;
     for (uint32_t i = 0; i < count; i++) {
-        const struct quota_seat *seat = quota_seat_of(record, nodes[i].id);
-        struct quota_seat *to = &next->seats[i];
-        *to = seat != NULL ? *seat : (struct quota_seat){.node = nodes[i].id};
+        const struct quota_member *seat = quota_member_of(record, nodes[i].id);
+        struct quota_member *to = &next->seats[i];
+        *to = seat != NULL ? *seat : (struct quota_member){.node = nodes[i].id};
         if (to->region != nodes[i].region) /* none of this region's is its own yet */
             to->regional = exactly(0);
         to->region = nodes[i].region;
@@ -389,12 +391,12 @@ static bool fit_floors(struct quota_record *next, step_fn step)
     bool is_changed = false;
 
     for (uint32_t i = 0; i < next->seat_count; i++) {
-        struct quota_seat *seat = &next->seats[i];
-        const struct quota_circle circle = quota_circle_of(next, seat);
+        struct quota_member *seat = &next->seats[i];
+        const struct quota_group circle = quota_group_of(next, seat);
         uint32_t floor = circle.parts / (QUOTA_WHOLE / QUOTA_FLOORS) /
                          (uint32_t)__builtin_popcount(circle.seats);
         is_changed |= step(&seat->shared, least(floor, QUOTA_WHOLE / next->seat_count));
-        is_changed |= step(&seat->regional, QUOTA_FLOORS / fellows_of(next, seat));
+        is_changed |= step(&seat->regional, QUOTA_FLOORS / peer_cluster_id(next, seat));
     }
     return is_changed;
 }
@@ -430,7 +432,7 @@ static void found(struct quota_record *next, const struct quota_node *nodes,
                   struct quota_leases leases)
 {
     for (uint32_t i = 0; i < next->seat_count; i++) {
-        struct quota_seat *seat = &next->seats[i];
+        struct quota_member *seat = &next->seats[i];
         seat->shared =
             exactly(quota_first_part(nodes, next->seat_count, seat->node, false));
         seat->regional =
@@ -453,10 +455,10 @@ static bool fit(struct quota_lead *lead, const struct quota_record *record,
     if (is_changed)
         return true;
     if (is_agreed(lead, record, times->reserve_ms, now_ms) ||
-        GW_PLANTED("quota-early-floor"))
+        GW_INJECTED_BUG("quota-early-floor"))
         is_changed |= fit_floors(next, relax);
     if (is_agreed(lead, record, times->move_ms + times->reserve_ms, now_ms) ||
-        GW_PLANTED("quota-early-lease"))
+        GW_INJECTED_BUG("quota-early-lease"))
         is_changed |= fit_leases(next, leases, relax);
     return is_changed;
 }

@@ -58,7 +58,7 @@ struct quota_range {
 struct quota_bounds {
     uint32_t used, kept;
 };
-struct quota_seat {
+struct quota_member {
     uint64_t node, region;
     struct quota_bounds shared,
         regional;   /* floors: parts of the cluster's limits, its region's */
@@ -69,7 +69,7 @@ struct quota_record {
     struct quota_bounds ownership_ms, grant_ms;
     uint32_t range_count, seat_count;
     struct quota_range ranges[QUOTA_RANGES];
-    struct quota_seat seats[QUOTA_NODES];
+    struct quota_member seats[QUOTA_NODES];
 };
 
 void quota_record_pack(struct buffer *out, const struct quota_record *record);
@@ -77,17 +77,18 @@ bool quota_record_unpack(struct slice bytes, struct quota_record *ret_record);
 /* Returns the number of a key's range, or UINT32_MAX if there is none yet. `region` 0 means
  * a cluster-wide limit. */
 uint32_t quota_range_of(const struct quota_record *record, uint64_t region, uint64_t key);
-const struct quota_seat *quota_seat_of(const struct quota_record *record, uint64_t node);
+const struct quota_member *quota_member_of(const struct quota_record *record,
+                                           uint64_t node);
 struct quota_times quota_times_of(const struct quota_record *record);
 
 /* A group of nodes that share a part of the cluster's limits: those of a region with a
  * fixed share, or all the others, which share the rest. */
-struct quota_circle {
+struct quota_group {
     uint32_t seats; /* bits, by index in the record */
     uint32_t parts;
 };
-struct quota_circle quota_circle_of(const struct quota_record *record,
-                                    const struct quota_seat *seat);
+struct quota_group quota_group_of(const struct quota_record *record,
+                                  const struct quota_member *seat);
 
 /* A floor too small to admit one request counts as 0, and the whole limit is granted. */
 static inline uint32_t quota_floor_for(uint32_t floor, uint64_t burst, bool is_strict)

@@ -43,19 +43,19 @@ void quota_asks_pack(struct buffer *out, enum quota_message type,
     }
 }
 
-static uint64_t read_u64(struct wire *in, uint64_t most)
+static uint64_t read_u64(struct unpack_reader *in, uint64_t most)
 {
     uint64_t value = 0;
 
-    if (wire_read_u64(in, &value) && value > most)
+    if (unpack_read_u64(in, &value) && value > most)
         in->failed = true;
     return in->failed ? 0 : value;
 }
 
-static bool read_ask(struct wire *in, uint64_t from, struct quota_ask *ask)
+static bool read_ask(struct unpack_reader *in, uint64_t from, struct quota_ask *ask)
 {
     *ask = (struct quota_ask){.node = from};
-    if (!wire_open_array(in, ASK_SIZE))
+    if (!unpack_open_array(in, ASK_SIZE))
         return false;
     ask->key = read_u64(in, UINT64_MAX);
     ask->region = read_u64(in, UINT64_MAX);
@@ -64,8 +64,8 @@ static bool read_ask(struct wire *in, uint64_t from, struct quota_ask *ask)
     ask->demand = read_u64(in, 1000ull * QUOTA_WHOLE);
     ask->nonce = read_u64(in, UINT64_MAX);
     ask->acked_ms = read_u64(in, TIME_MAX);
-    wire_read_bool(in, &ask->is_strict);
-    wire_read_bool(in, &ask->is_over);
+    unpack_read_bool(in, &ask->is_strict);
+    unpack_read_bool(in, &ask->is_over);
     ask->back = read_u64(in, SPAN_MAX * QUOTA_WHOLE);
     return !in->failed;
 }
@@ -74,20 +74,20 @@ bool quota_message_unpack(struct slice bytes, uint64_t from, enum quota_message 
                           uint64_t *ret_version, struct quota_ask asks[QUOTA_ITEMS],
                           uint32_t *ret_count)
 {
-    struct wire in;
+    struct unpack_reader in;
     size_t count;
 
     *ret_count = 0;
     if (bytes.size == 0 || bytes.data[0] != QUOTA_FIRST_BYTE)
         return false;
-    wire_init(&in, slice_from(bytes, 1));
-    if (!wire_open_array(&in, 2))
+    unpack_reader_init(&in, slice_from(bytes, 1));
+    if (!unpack_open_array(&in, 2))
         return false;
-    *ret_type = (enum quota_message)read_u64(&in, QUOTA_PLEAS);
+    *ret_type = (enum quota_message)read_u64(&in, QUOTA_FLOOR_REQUESTS);
     if (*ret_type == QUOTA_STANDING)
-        return wire_read_u64(&in, ret_version) && in.rest.size == 0;
-    if ((*ret_type != QUOTA_ASKS && *ret_type != QUOTA_PLEAS) ||
-        !wire_read_array(&in, &count) || count > QUOTA_ITEMS)
+        return unpack_read_u64(&in, ret_version) && in.rest.size == 0;
+    if ((*ret_type != QUOTA_ASKS && *ret_type != QUOTA_FLOOR_REQUESTS) ||
+        !unpack_read_array(&in, &count) || count > QUOTA_ITEMS)
         return false;
     for (; *ret_count < count; ++*ret_count) {
         if (!read_ask(&in, from, &asks[*ret_count]))
@@ -109,14 +109,14 @@ void quota_confirmed_pack(struct buffer *out, uint64_t version, uint64_t ranges,
 bool quota_confirmed_unpack(struct slice bytes, uint64_t *ret_version, uint64_t *ret_ranges,
                             uint64_t *ret_checkpoint)
 {
-    struct wire in;
+    struct unpack_reader in;
     size_t count;
 
     *ret_checkpoint = 0;
-    wire_init(&in, bytes);
-    return wire_read_array(&in, &count) && (count == 2 || count == 3) &&
-           wire_read_u64(&in, ret_version) && wire_read_u64(&in, ret_ranges) &&
-           (count == 2 || wire_read_u64(&in, ret_checkpoint)) && in.rest.size == 0;
+    unpack_reader_init(&in, bytes);
+    return unpack_read_array(&in, &count) && (count == 2 || count == 3) &&
+           unpack_read_u64(&in, ret_version) && unpack_read_u64(&in, ret_ranges) &&
+           (count == 2 || unpack_read_u64(&in, ret_checkpoint)) && in.rest.size == 0;
 }
 
 void quota_grants_pack(struct buffer *out, const struct quota_grant *grants, uint32_t count)
@@ -135,16 +135,16 @@ void quota_grants_pack(struct buffer *out, const struct quota_grant *grants, uin
 bool quota_grants_unpack(struct slice bytes, struct quota_grant grants[QUOTA_ITEMS],
                          uint32_t *ret_count)
 {
-    struct wire in;
+    struct unpack_reader in;
     size_t count;
 
     *ret_count = 0;
-    wire_init(&in, bytes);
-    if (!wire_read_array(&in, &count) || count > QUOTA_ITEMS)
+    unpack_reader_init(&in, bytes);
+    if (!unpack_read_array(&in, &count) || count > QUOTA_ITEMS)
         return false;
     for (; *ret_count < count; ++*ret_count) {
         struct quota_grant *grant = &grants[*ret_count];
-        if (!wire_open_array(&in, GRANT_SIZE))
+        if (!unpack_open_array(&in, GRANT_SIZE))
             return false;
         grant->key = read_u64(&in, UINT64_MAX);
         grant->nonce = read_u64(&in, UINT64_MAX);

@@ -16,7 +16,7 @@
 #define QUOTA_FIRST_BYTE 'Q'
 #define QUOTA_ITEMS      128u
 
-enum quota_message { QUOTA_STANDING = 1, QUOTA_ASKS = 2, QUOTA_PLEAS = 3 };
+enum quota_message { QUOTA_STANDING = 1, QUOTA_ASKS = 2, QUOTA_FLOOR_REQUESTS = 3 };
 
 void quota_standing_pack(struct buffer *out, uint64_t version);
 void quota_asks_pack(struct buffer *out, enum quota_message type,

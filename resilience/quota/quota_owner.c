@@ -14,7 +14,7 @@
 #define LEASE_REQUEST_MS 400
 
 /* All nodes, including those without a seat. */
-#define EVERYBODY ((struct quota_circle){UINT32_MAX, QUOTA_WHOLE})
+#define EVERYBODY ((struct quota_group){UINT32_MAX, QUOTA_WHOLE})
 
 struct pool {
     uint64_t tokens, at_ms; /* parts x us */
@@ -50,14 +50,14 @@ struct hold {
 struct quota_owner {
     struct quota_record record;
     struct quota_times times;
-    struct quota_circle circles[QUOTA_NODES]; /* by seat */
-    uint32_t least_parts;                     /* of a circle that has any */
+    struct quota_group circles[QUOTA_NODES]; /* by seat */
+    uint32_t least_parts;                    /* of a circle that has any */
     struct hold holds[QUOTA_RANGES];
     struct table entries; /* owned; keys are the entries' own */
     struct list_link lined;
     uint32_t most;
     bool saw_none; /* record, while it ran */
-    uint64_t seed, turned_away;
+    uint64_t seed, rejected;
     uint64_t alone_ms; /* until then, nodes may count keys without an entry alone */
 };
 
@@ -118,7 +118,7 @@ void quota_owner_record(struct quota_owner *owner, const struct quota_record *re
     owner->times = quota_times_of(record);
     owner->least_parts = QUOTA_WHOLE;
     for (uint32_t i = 0; i < record->seat_count; i++) {
-        owner->circles[i] = quota_circle_of(record, &record->seats[i]);
+        owner->circles[i] = quota_group_of(record, &record->seats[i]);
         if (owner->circles[i].parts > 0 && owner->circles[i].parts < owner->least_parts)
             owner->least_parts = owner->circles[i].parts;
     }
@@ -133,7 +133,7 @@ void quota_owner_confirmed(struct quota_owner *owner, uint64_t version, uint64_t
         if (hold->epoch == 0 || version < hold->version || (ranges >> i & 1) == 0)
             continue;
         if (hold->open_ms == 0)
-            hold->open_ms = now_ms + (hold->is_first || GW_PLANTED("quota-no-hush")
+            hold->open_ms = now_ms + (hold->is_first || GW_INJECTED_BUG("quota-no-hush")
                                           ? 0
                                           : owner->times.reserve_ms);
         if (asked_ms + owner->times.lease_ms > hold->until_ms)
@@ -194,7 +194,7 @@ static struct part *part_of(struct entry *entry, uint64_t node)
     return NULL;
 }
 
-static uint32_t floor_of(const struct quota_seat *seat, const struct entry *entry)
+static uint32_t floor_of(const struct quota_member *seat, const struct entry *entry)
 {
     if (entry->region != 0 && entry->region != seat->region)
         return 0;
@@ -205,7 +205,7 @@ static uint32_t floor_of(const struct quota_seat *seat, const struct entry *entr
 static uint32_t in_use(struct quota_owner *owner, struct entry *entry, uint64_t node,
                        uint64_t now_ms)
 {
-    const struct quota_seat *seat = quota_seat_of(&owner->record, node);
+    const struct quota_member *seat = quota_member_of(&owner->record, node);
     struct part *part = part_of(entry, node);
     uint32_t floor = seat == NULL ? 0 : floor_of(seat, entry);
 
@@ -218,31 +218,31 @@ static uint32_t in_use(struct quota_owner *owner, struct entry *entry, uint64_t 
 }
 
 /* A limit is divided by demand if a fixed share would not admit a single request. */
-static struct quota_circle circle_of(const struct quota_owner *owner,
-                                     const struct entry *entry, uint64_t node)
+static struct quota_group circle_of(const struct quota_owner *owner,
+                                    const struct entry *entry, uint64_t node)
 {
-    const struct quota_seat *seat = quota_seat_of(&owner->record, node);
+    const struct quota_member *seat = quota_member_of(&owner->record, node);
 
-    if (seat == NULL || entry->region != 0 || GW_PLANTED("quota-no-share"))
+    if (seat == NULL || entry->region != 0 || GW_INJECTED_BUG("quota-no-share"))
         return EVERYBODY;
-    const struct quota_circle circle = owner->circles[seat - owner->record.seats];
+    const struct quota_group circle = owner->circles[seat - owner->record.seats];
     const bool is_small = entry->burst * owner->least_parts < QUOTA_WHOLE;
     return circle.parts == QUOTA_WHOLE || (is_small && circle.parts > 0) ? EVERYBODY
                                                                          : circle;
 }
 
-static bool is_within(const struct quota_owner *owner, struct quota_circle circle,
+static bool is_within(const struct quota_owner *owner, struct quota_group circle,
                       uint64_t node)
 {
     if (circle.parts == QUOTA_WHOLE)
         return true;
-    const struct quota_seat *seat = quota_seat_of(&owner->record, node);
+    const struct quota_member *seat = quota_member_of(&owner->record, node);
     return seat != NULL && (circle.seats >> (seat - owner->record.seats) & 1) != 0;
 }
 
 /* What a circle's nodes leave of its parts, were `besides` not in use. */
 static uint64_t left_by(struct quota_owner *owner, struct entry *entry,
-                        struct quota_circle circle, uint64_t besides, uint64_t now_ms)
+                        struct quota_group circle, uint64_t besides, uint64_t now_ms)
 {
     uint64_t sum = 0;
 
@@ -251,14 +251,14 @@ static uint64_t left_by(struct quota_owner *owner, struct entry *entry,
             sum += in_use(owner, entry, owner->record.seats[i].node, now_ms);
     }
     for (uint32_t i = 0; circle.parts == QUOTA_WHOLE && i < entry->count; i++) {
-        if (quota_seat_of(&owner->record, entry->parts[i].node) == NULL)
+        if (quota_member_of(&owner->record, entry->parts[i].node) == NULL)
             sum += in_use(owner, entry, entry->parts[i].node, now_ms);
     }
     return sum - besides >= circle.parts ? 0 : circle.parts - (sum - besides);
 }
 
 static struct pool *pool_of(const struct quota_owner *owner, struct entry *entry,
-                            struct quota_circle circle)
+                            struct quota_group circle)
 {
     for (uint32_t i = 0; circle.parts < QUOTA_WHOLE && i < entry->count; i++) {
         if (is_within(owner, circle, entry->parts[i].node))
@@ -270,7 +270,7 @@ static struct pool *pool_of(const struct quota_owner *owner, struct entry *entry
 /* Refills the pool at the rate that was ungranted at the last update, which is never more
  * than what was ungranted since. Returns true if it is full. */
 static bool settle(struct quota_owner *owner, struct entry *entry,
-                   struct quota_circle circle, uint64_t now_ms)
+                   struct quota_group circle, uint64_t now_ms)
 {
     struct pool *pool = pool_of(owner, entry, circle);
     uint64_t free = left_by(owner, entry, circle, 0, now_ms);
@@ -384,7 +384,7 @@ static struct part *part_add(struct entry *entry, uint64_t node)
 /* ---- granting ---- */
 
 static uint64_t demand_of(const struct quota_owner *owner, const struct entry *entry,
-                          struct quota_circle circle, uint64_t now_ms)
+                          struct quota_group circle, uint64_t now_ms)
 {
     uint64_t sum = 0;
 
@@ -428,7 +428,7 @@ static void reserve(struct part *part, uint32_t parts, uint64_t until_ms)
         part->next = 0;
         return;
     }
-    if (GW_PLANTED("quota-last-grant")) {
+    if (GW_INJECTED_BUG("quota-last-grant")) {
         part->held = parts;
         return;
     }
@@ -461,10 +461,10 @@ static void grant_alone(struct quota_owner *owner, const struct quota_ask *ask,
 
     for (uint32_t i = 0; i < owner->record.seat_count; i++)
         count += ask->region == 0 || owner->record.seats[i].region == ask->region;
-    owner->turned_away++;
+    owner->rejected++;
     if (owner->entries.count >= owner->most)
         owner->alone_ms = now_ms + owner->times.reserve_ms;
-    if (count > 0 && quota_seat_of(&owner->record, ask->node) != NULL) {
+    if (count > 0 && quota_member_of(&owner->record, ask->node) != NULL) {
         grant->parts = QUOTA_WHOLE / count;
         grant->tokens = 0;
     }
@@ -490,7 +490,7 @@ bool quota_owner_ask(struct quota_owner *owner, const struct quota_ask *ask,
     }
     if (ask->nonce == hold->nonce && ask->acked_ms > part->acked_ms)
         part->acked_ms = ask->acked_ms;
-    const struct quota_circle circle = circle_of(owner, entry, ask->node);
+    const struct quota_group circle = circle_of(owner, entry, ask->node);
     struct pool *pool = pool_of(owner, entry, circle);
     part->demand = circle.parts == 0 ? 0 : ask->demand;
     part->demand_ms = now_ms;
@@ -526,8 +526,10 @@ bool quota_owner_ask(struct quota_owner *owner, const struct quota_ask *ask,
     return true;
 }
 
-uint32_t quota_owner_pleas(struct quota_owner *owner, uint64_t key, uint64_t now_ms,
-                           struct quota_lease_request *pleas, uint32_t most)
+uint32_t quota_owner_floor_requests(struct quota_owner *owner, uint64_t key,
+                                    uint64_t now_ms,
+                                    struct quota_lease_request *floor_requests,
+                                    uint32_t most)
 {
     struct entry *entry = table_get(&owner->entries, name_of(&key));
     uint32_t count = 0;
@@ -536,14 +538,14 @@ uint32_t quota_owner_pleas(struct quota_owner *owner, uint64_t key, uint64_t now
         demand_of(owner, entry, EVERYBODY, now_ms) * 2 < owner->least_parts)
         return 0;
     for (uint32_t i = 0; i < owner->record.seat_count && count < most; i++) {
-        const struct quota_seat *seat = &owner->record.seats[i];
+        const struct quota_member *seat = &owner->record.seats[i];
         const struct part *part = part_of(entry, seat->node);
-        const struct quota_circle circle = circle_of(owner, entry, seat->node);
+        const struct quota_group circle = circle_of(owner, entry, seat->node);
         if (floor_of(seat, entry) == 0 ||
             demand_of(owner, entry, circle, now_ms) * 2 < circle.parts ||
             (part != NULL && part->demand > 0 && now_ms < part->demand_ms + DEMAND_MS))
             continue;
-        pleas[count++] =
+        floor_requests[count++] =
             (struct quota_lease_request){.node = seat->node,
                                          .ask = {.key = key,
                                                  .region = entry->region,
@@ -562,5 +564,5 @@ uint32_t quota_owner_count(const struct quota_owner *owner)
 
 uint64_t quota_owner_turned_away(const struct quota_owner *owner)
 {
-    return owner->turned_away;
+    return owner->rejected;
 }

@@ -7,7 +7,7 @@
  * grant takes its share of the pool, so a client that was idle gets its burst. Unused or
  * lost grants are never returned.
  *
- * If regions have fixed shares, each group (struct quota_circle) is also limited to its own
+ * If regions have fixed shares, each group (struct quota_group) is also limited to its own
  * parts and pool. That only reduces grants, so shares may change at any time.
  *
  * A key is kept while it has grants or its pool is not full. Beyond QUOTA_KEYS keys, each
@@ -73,8 +73,10 @@ struct quota_tenure quota_owner_tenure(const struct quota_owner *owner, uint64_t
 bool quota_owner_ask(struct quota_owner *owner, const struct quota_ask *ask,
                      uint64_t now_ms, struct quota_grant *ret_grant);
 /* After quota_owner_ask for a key, returns up to `most` nodes to ask for their floor. */
-uint32_t quota_owner_pleas(struct quota_owner *owner, uint64_t key, uint64_t now_ms,
-                           struct quota_lease_request *pleas, uint32_t most);
+uint32_t quota_owner_floor_requests(struct quota_owner *owner, uint64_t key,
+                                    uint64_t now_ms,
+                                    struct quota_lease_request *floor_requests,
+                                    uint32_t most);
 
 uint32_t quota_owner_count(const struct quota_owner *owner);
 uint64_t

@@ -43,13 +43,13 @@ void token_asks_pack(struct buffer *out, const struct token_ask *asks, uint32_t 
     }
 }
 
-static bool read_ask(struct wire *in, struct token_ask *ask)
+static bool read_ask(struct unpack_reader *in, struct token_ask *ask)
 {
-    if (!wire_open_array(in, ASK_FIELDS))
+    if (!unpack_open_array(in, ASK_FIELDS))
         return false;
     for (size_t k = 0; k < ASK_FIELDS; k++) {
         uint64_t *value = (void *)((char *)ask + ask_fields[k].offset);
-        if (!wire_read_u64(in, value) || *value > ask_fields[k].most)
+        if (!unpack_read_u64(in, value) || *value > ask_fields[k].most)
             return false;
     }
     return true;
@@ -58,13 +58,13 @@ static bool read_ask(struct wire *in, struct token_ask *ask)
 bool token_asks_unpack(struct slice bytes, struct token_ask asks[TOKEN_ITEMS],
                        uint32_t *ret_count)
 {
-    struct wire in;
+    struct unpack_reader in;
     size_t count;
 
     if (!slice_starts_with(bytes, TOKEN_MESSAGE_PREFIX))
         return false;
-    wire_init(&in, slice_from(bytes, TOKEN_MESSAGE_PREFIX.size));
-    if (!wire_read_array(&in, &count) || count > TOKEN_ITEMS)
+    unpack_reader_init(&in, slice_from(bytes, TOKEN_MESSAGE_PREFIX.size));
+    if (!unpack_read_array(&in, &count) || count > TOKEN_ITEMS)
         return false;
     for (*ret_count = 0; *ret_count < count; ++*ret_count) {
         if (!read_ask(&in, &asks[*ret_count]))
@@ -89,18 +89,19 @@ void token_grants_pack(struct buffer *out, const struct token_grant *grants, uin
 
 bool token_grants_unpack(struct slice bytes, struct token_grant *grants, uint32_t count)
 {
-    struct wire in;
+    struct unpack_reader in;
     uint64_t status;
 
-    wire_init(&in, bytes);
-    if (!wire_open_array(&in, count))
+    unpack_reader_init(&in, bytes);
+    if (!unpack_open_array(&in, count))
         return false;
     for (struct token_grant *grant = grants; grant < grants + count; grant++) {
-        if (!wire_open_array(&in, GRANT_FIELDS) || !wire_read_u64(&in, &status) ||
-            !wire_read_u64(&in, &grant->serial) ||
-            !wire_read_bool(&in, &grant->is_renewal) ||
-            !wire_read_u64(&in, &grant->tokens) || !wire_read_u64(&in, &grant->remaining) ||
-            !wire_read_u64(&in, &grant->retry_ns) || status > TOKEN_EXHAUSTED ||
+        if (!unpack_open_array(&in, GRANT_FIELDS) || !unpack_read_u64(&in, &status) ||
+            !unpack_read_u64(&in, &grant->serial) ||
+            !unpack_read_bool(&in, &grant->is_renewal) ||
+            !unpack_read_u64(&in, &grant->tokens) ||
+            !unpack_read_u64(&in, &grant->remaining) ||
+            !unpack_read_u64(&in, &grant->retry_ns) || status > TOKEN_EXHAUSTED ||
             grant->tokens > BUCKET_BURST_MAX || grant->retry_ns > 2 * BUCKET_ROOM_MAX)
             return false;
         grant->status = (enum token_status)status;

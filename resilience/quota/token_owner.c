@@ -98,7 +98,7 @@ static uint64_t room_ns(const struct entry *entry)
 
 static bool is_logged(const struct entry *entry)
 {
-    return room_ns(entry) > TOKEN_LOGGED_NS && !GW_PLANTED("token-no-reservation");
+    return room_ns(entry) > TOKEN_LOGGED_NS && !GW_INJECTED_BUG("token-no-reservation");
 }
 
 static uint64_t price_ns(const struct entry *entry, uint64_t tokens)
@@ -122,7 +122,7 @@ static void end_leases(struct entry *entry, uint64_t now_ns)
     for (uint32_t i = entry->lease_count; i-- > 0;) {
         if (entry->leases[i].until_ns > now_ns)
             continue;
-        if (!GW_PLANTED("token-lost-lease"))
+        if (!GW_INJECTED_BUG("token-lost-lease"))
             spend(entry, entry->leases[i].tokens, entry->leases[i].until_ns);
         entry->leases[i] = entry->leases[--entry->lease_count];
     }
@@ -232,7 +232,7 @@ static bool inherit(struct token_owner *owner, struct entry *entry,
 
     if (!is_logged(entry)) {
         if (tenure->empty_ns != 0 && room_ns(entry) <= TOKEN_LOGGED_NS &&
-            !GW_PLANTED("token-full-takeover"))
+            !GW_INJECTED_BUG("token-full-takeover"))
             entry->bucket.due_ns = entry->refilled_ns = tenure->empty_ns + room_ns(entry);
         return true;
     }

@@ -205,13 +205,13 @@ void usage_backlog_save(const struct usage_backlog *backlog, uint64_t node,
     }
 }
 
-static bool load_batch(struct usage_backlog *backlog, struct wire *in, uint64_t applied,
-                       uint64_t saved_ns, struct usage_item *items)
+static bool load_batch(struct usage_backlog *backlog, struct unpack_reader *in,
+                       uint64_t applied, uint64_t saved_ns, struct usage_item *items)
 {
     uint64_t sequence;
     uint32_t count;
 
-    if (!wire_open_array(in, 2) || !wire_read_u64(in, &sequence) ||
+    if (!unpack_open_array(in, 2) || !unpack_read_u64(in, &sequence) ||
         !usage_items_read(in, saved_ns, items, &count))
         return false;
     if (sequence <= applied)
@@ -228,13 +228,13 @@ bool usage_backlog_load(struct usage_backlog *backlog, struct slice bytes, uint6
                         uint64_t applied, struct usage_time time)
 {
     uint64_t format, writer, saved_ms;
-    struct wire in;
+    struct unpack_reader in;
     size_t count;
 
-    wire_init(&in, bytes);
-    if (!wire_open_array(&in, 4) || !wire_read_u64(&in, &format) || format != FILE_FORMAT ||
-        !wire_read_u64(&in, &writer) || !wire_read_u64(&in, &saved_ms) ||
-        !wire_read_array(&in, &count))
+    unpack_reader_init(&in, bytes);
+    if (!unpack_open_array(&in, 4) || !unpack_read_u64(&in, &format) ||
+        format != FILE_FORMAT || !unpack_read_u64(&in, &writer) ||
+        !unpack_read_u64(&in, &saved_ms) || !unpack_read_array(&in, &count))
         return false;
     const uint64_t down_ms = time.wall_ms > saved_ms ? time.wall_ms - saved_ms : 0;
     if (writer != node || down_ms >= time.now_ns / NS_IN_MS)

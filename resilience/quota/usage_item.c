@@ -27,15 +27,15 @@ bool usage_rule_is_valid(uint64_t interval_ns, uint64_t burst)
            interval_ns <= BUCKET_ROOM_MAX / burst;
 }
 
-static bool read_item(struct wire *in, uint64_t now_ns, struct usage_item *item)
+static bool read_item(struct unpack_reader *in, uint64_t now_ns, struct usage_item *item)
 {
     uint64_t age_ns, type;
 
-    if (!wire_open_array(in, ITEM_FIELDS) || !wire_read_u64(in, &item->key) ||
-        !wire_read_u64(in, &item->domain) || !wire_read_u64(in, &item->interval_ns) ||
-        !wire_read_u64(in, &item->burst) || !wire_read_u64(in, &item->amount) ||
-        !wire_read_u64(in, &age_ns) || !wire_read_u64(in, &type) ||
-        !wire_read_bool(in, &item->is_durable) || type > USAGE_CALENDAR)
+    if (!unpack_open_array(in, ITEM_FIELDS) || !unpack_read_u64(in, &item->key) ||
+        !unpack_read_u64(in, &item->domain) || !unpack_read_u64(in, &item->interval_ns) ||
+        !unpack_read_u64(in, &item->burst) || !unpack_read_u64(in, &item->amount) ||
+        !unpack_read_u64(in, &age_ns) || !unpack_read_u64(in, &type) ||
+        !unpack_read_bool(in, &item->is_durable) || type > USAGE_CALENDAR)
         return false;
     item->type = (enum usage_type)type;
     item->at_ns = now_ns > age_ns ? now_ns - age_ns : 0;
@@ -43,12 +43,12 @@ static bool read_item(struct wire *in, uint64_t now_ns, struct usage_item *item)
            item->amount <= BUCKET_ROOM_MAX * 2;
 }
 
-bool usage_items_read(struct wire *in, uint64_t now_ns, struct usage_item *items,
+bool usage_items_read(struct unpack_reader *in, uint64_t now_ns, struct usage_item *items,
                       uint32_t *ret_count)
 {
     size_t count;
 
-    if (!wire_read_array(in, &count) || count > USAGE_ITEMS)
+    if (!unpack_read_array(in, &count) || count > USAGE_ITEMS)
         return false;
     for (size_t i = 0; i < count; i++) {
         if (!read_item(in, now_ns, &items[i]))

@@ -35,7 +35,7 @@ struct usage_time {
 void usage_items_pack(struct buffer *out, const struct usage_item *items, uint32_t count,
                       uint64_t now_ns);
 /* `items` holds USAGE_ITEMS. False: they are malformed. */
-bool usage_items_read(struct wire *in, uint64_t now_ns, struct usage_item *items,
+bool usage_items_read(struct unpack_reader *in, uint64_t now_ns, struct usage_item *items,
                       uint32_t *ret_count);
 /* Whether a bucket can have this interval and burst. */
 bool usage_rule_is_valid(uint64_t interval_ns, uint64_t burst);

@@ -23,16 +23,17 @@ void usage_page_pack(struct buffer *out, const struct usage_page *page)
     }
 }
 
-static bool read_row(struct wire *in, struct usage_row *row)
+static bool read_row(struct unpack_reader *in, struct usage_row *row)
 {
     struct bucket *bucket = &row->bucket;
     uint64_t type;
 
-    if (!wire_open_array(in, ROW_FIELDS) || !wire_read_u64(in, &row->key) ||
-        !wire_read_u64(in, &row->domain) || !wire_read_u64(in, &type) ||
-        !wire_read_u64(in, &bucket->due_ns) || !wire_read_u64(in, &bucket->interval_ns) ||
-        !wire_read_u64(in, &bucket->burst) || !wire_read_u64(in, &bucket->start_ns) ||
-        !wire_read_u64(in, &bucket->touched_ns) || type > USAGE_CALENDAR)
+    if (!unpack_open_array(in, ROW_FIELDS) || !unpack_read_u64(in, &row->key) ||
+        !unpack_read_u64(in, &row->domain) || !unpack_read_u64(in, &type) ||
+        !unpack_read_u64(in, &bucket->due_ns) ||
+        !unpack_read_u64(in, &bucket->interval_ns) ||
+        !unpack_read_u64(in, &bucket->burst) || !unpack_read_u64(in, &bucket->start_ns) ||
+        !unpack_read_u64(in, &bucket->touched_ns) || type > USAGE_CALENDAR)
         return false;
     row->type = (enum usage_type)type;
     return usage_rule_is_valid(bucket->interval_ns, bucket->burst);
@@ -40,11 +41,11 @@ static bool read_row(struct wire *in, struct usage_row *row)
 
 bool usage_page_unpack(struct slice bytes, struct usage_page *ret_page)
 {
-    struct wire in;
+    struct unpack_reader in;
     size_t count;
 
-    wire_init(&in, bytes);
-    if (!wire_read_array(&in, &count) || count > USAGE_PAGE_ROWS)
+    unpack_reader_init(&in, bytes);
+    if (!unpack_read_array(&in, &count) || count > USAGE_PAGE_ROWS)
         return false;
     for (ret_page->count = 0; ret_page->count < count; ret_page->count++) {
         if (!read_row(&in, &ret_page->rows[ret_page->count]))

@@ -57,7 +57,7 @@ static bool is_same(const struct ban_pending *pending, const struct ban_case *ab
            slice_equal(slice_from_string(pending->why), why);
 }
 
-static struct ban_pending *place_of(struct ban_bench *bench, const struct ban_case *about,
+static struct ban_pending *place_of(struct ban_reports *bench, const struct ban_case *about,
                                     struct slice why)
 {
     struct ban_pending *oldest = &bench->items[0];
@@ -79,7 +79,7 @@ static struct ban_pending *place_of(struct ban_bench *bench, const struct ban_ca
     return oldest;
 }
 
-void ban_hear(struct ban_bench *bench, const struct ban_case *about, struct slice why,
+void ban_hear(struct ban_reports *bench, const struct ban_case *about, struct slice why,
               uint64_t now_ms)
 {
     why = slice_sub(why, 0, BAN_WHY_SIZE - 1);
@@ -104,7 +104,7 @@ void ban_hear(struct ban_bench *bench, const struct ban_case *about, struct slic
     pending->heard_ms = now_ms;
 }
 
-size_t ban_take(struct ban_bench *bench, const uint64_t *nodes, size_t node_count,
+size_t ban_take(struct ban_reports *bench, const uint64_t *nodes, size_t node_count,
                 uint64_t now_ms, struct ban_pending *out, size_t max)
 {
     size_t taken = 0;

@@ -5,7 +5,7 @@
  * cluster-wide; if only one node serves traffic, its report is enough. So a single faulty
  * node, or one that sees a client behind a shared address, cannot ban it everywhere.
  *
- * Pure functions. The leader collects reports in struct ban_bench, and the state machine
+ * Pure functions. The leader collects reports in struct ban_reports, and the state machine
  * checks the evidence in the entry again. */
 #ifndef GW_RESILIENCE_TRAFFIC_BAN_H
 #define GW_RESILIENCE_TRAFFIC_BAN_H
@@ -52,17 +52,17 @@ struct ban_pending {
 
 /* The leader's table of reports. When it is full, a new case evicts the one least recently
  * reported. */
-struct ban_bench {
+struct ban_reports {
     struct ban_pending items[BAN_BENCH];
     uint32_t count;
     uint64_t forgotten;
 };
 
 /* Adds one node's report: the first element of `about->evidence`. */
-void ban_hear(struct ban_bench *bench, const struct ban_case *about, struct slice why,
+void ban_hear(struct ban_reports *bench, const struct ban_case *about, struct slice why,
               uint64_t now_ms);
 /* Removes and returns up to `max` cases with sufficient evidence. Drops expired ones. */
-size_t ban_take(struct ban_bench *bench, const uint64_t *nodes, size_t node_count,
+size_t ban_take(struct ban_reports *bench, const uint64_t *nodes, size_t node_count,
                 uint64_t now_ms, struct ban_pending *out, size_t max);
 
 #endif

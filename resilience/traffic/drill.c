@@ -105,7 +105,7 @@ bool drill_recovery(const struct drill_timeline *timeline, uint64_t since_ms,
     return true;
 }
 
-enum drill_end drill_judge(const struct drill_input *input)
+enum drill_end drill_check_end(const struct drill_input *input)
 {
     const struct drill_sample *lately = &input->lately;
 

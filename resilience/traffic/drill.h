@@ -68,7 +68,7 @@ struct drill_input {
 };
 /* Decides whether to end the drill. Errors count only after the failover has had
  * DRILL_HELD_MS, because until then they are what the drill measures. */
-enum drill_end drill_judge(const struct drill_input *input);
+enum drill_end drill_check_end(const struct drill_input *input);
 
 /* Milliseconds; UINT64_MAX: not known. */
 #define DRILL_UNKNOWN UINT64_MAX

@@ -98,7 +98,7 @@ static uint64_t age(uint64_t since_ms, uint64_t now_ms)
     return since_ms == 0 ? 0 : now_ms > since_ms ? now_ms - since_ms : 1;
 }
 
-void reachability_tell(const struct reachability *reachability,
+void reachability_fill(const struct reachability *reachability,
                        struct region_observation *observation, uint64_t now_ms)
 {
     const struct reachability_item *item =

@@ -49,7 +49,7 @@ void reachability_look(struct reachability *reachability,
 const struct reachability_item *reachability_find(const struct reachability *reachability,
                                                   struct slice name);
 /* Fills the times and is_well of an observation whose name is set. */
-void reachability_tell(const struct reachability *reachability,
+void reachability_fill(const struct reachability *reachability,
                        struct region_observation *observation, uint64_t now_ms);
 
 #endif

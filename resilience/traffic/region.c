@@ -105,24 +105,25 @@ static void enter(struct regions *regions, struct slice name, enum region_phase 
 }
 
 static const struct region_observation *
-observation_of(const struct region_observation *sights, uint32_t count, struct slice name)
+observation_of(const struct region_observation *observations, uint32_t count,
+               struct slice name)
 {
     for (uint32_t i = 0; i < count; i++) {
-        if (slice_equal(sights[i].name, name))
-            return &sights[i];
+        if (slice_equal(observations[i].name, name))
+            return &observations[i];
     }
     return NULL;
 }
 
 /* Regions that are gone from the configuration take their state with them. */
-static bool drop_unseen(struct regions *regions, const struct region_observation *sights,
-                        uint32_t count)
+static bool drop_unseen(struct regions *regions,
+                        const struct region_observation *observations, uint32_t count)
 {
     uint32_t kept = 0;
 
     for (uint32_t i = 0; i < regions->count; i++) {
-        if (observation_of(sights, count, slice_from_string(regions->items[i].name)) !=
-            NULL)
+        if (observation_of(observations, count,
+                           slice_from_string(regions->items[i].name)) != NULL)
             regions->items[kept++] = regions->items[i];
     }
     bool has_dropped = kept < regions->count;
@@ -130,11 +131,12 @@ static bool drop_unseen(struct regions *regions, const struct region_observation
     return has_dropped;
 }
 
-static bool are_valid(const struct region_observation *sights, uint32_t count)
+static bool are_valid(const struct region_observation *observations, uint32_t count)
 {
     for (uint32_t i = 0; i < count; i++) {
-        if (sights[i].name.size == 0 || sights[i].name.size >= REGION_NAME_SIZE ||
-            (i > 0 && slice_compare(sights[i - 1].name, sights[i].name) >= 0))
+        if (observations[i].name.size == 0 ||
+            observations[i].name.size >= REGION_NAME_SIZE ||
+            (i > 0 && slice_compare(observations[i - 1].name, observations[i].name) >= 0))
             return false;
     }
     return count > 0 && count <= REGIONS_MAX;
@@ -142,15 +144,15 @@ static bool are_valid(const struct region_observation *sights, uint32_t count)
 
 /* Counts the ACTIVE regions other than `name`; optionally only the healthy ones. */
 static uint32_t count_active(const struct regions *regions,
-                             const struct region_observation *sights, uint32_t count,
+                             const struct region_observation *observations, uint32_t count,
                              struct slice name, bool must_be_well)
 {
     uint32_t active = 0;
 
     for (uint32_t i = 0; i < count; i++)
-        active += !slice_equal(sights[i].name, name) &&
-                  regions_phase(regions, sights[i].name) == REGION_ACTIVE &&
-                  (sights[i].is_well || !must_be_well);
+        active += !slice_equal(observations[i].name, name) &&
+                  regions_phase(regions, observations[i].name) == REGION_ACTIVE &&
+                  (observations[i].is_well || !must_be_well);
     return active;
 }
 
@@ -191,12 +193,13 @@ static void send_away(struct regions *regions, const struct region_rules *rules,
 }
 
 static bool leave(struct regions *regions, const struct region_rules *rules,
-                  const struct region_observation *sights, uint32_t count, uint64_t now_ms)
+                  const struct region_observation *observations, uint32_t count,
+                  uint64_t now_ms)
 {
     bool has_changed = false;
 
     for (uint32_t i = 0; i < count; i++) {
-        const struct region_observation *observation = &sights[i];
+        const struct region_observation *observation = &observations[i];
         const struct region *region = regions_find(regions, observation->name);
         enum region_phase phase = regions_phase(regions, observation->name);
         if (phase == REGION_DRAINING &&
@@ -207,7 +210,8 @@ static bool leave(struct regions *regions, const struct region_rules *rules,
             send_away(regions, rules, observation, now_ms);
         } else if (phase == REGION_ACTIVE && rules->is_auto &&
                    is_accused(rules, observation) &&
-                   count_active(regions, sights, count, observation->name, true) > 0) {
+                   count_active(regions, observations, count, observation->name, true) >
+                       0) {
             send_away(regions, rules, observation, now_ms);
         } else {
             continue;
@@ -228,11 +232,12 @@ static bool is_ordered_out(const struct regions *regions, const struct region_ru
 
 static bool are_all_active_lost(const struct regions *regions,
                                 const struct region_rules *rules,
-                                const struct region_observation *sights, uint32_t count)
+                                const struct region_observation *observations,
+                                uint32_t count)
 {
     for (uint32_t i = 0; i < count; i++)
-        if (regions_phase(regions, sights[i].name) == REGION_ACTIVE &&
-            !is_accused(rules, &sights[i]))
+        if (regions_phase(regions, observations[i].name) == REGION_ACTIVE &&
+            !is_accused(rules, &observations[i]))
             return false;
     return true;
 }
@@ -241,15 +246,16 @@ static bool are_all_active_lost(const struct regions *regions,
  * take out. */
 static const struct region_observation *
 best_to_rescue(const struct regions *regions, const struct region_rules *rules,
-               const struct region_observation *sights, uint32_t count, bool ordered_out)
+               const struct region_observation *observations, uint32_t count,
+               bool ordered_out)
 {
     const struct region_observation *best = NULL;
 
     for (uint32_t i = 0; i < count; i++)
-        if (sights[i].is_well &&
-            is_ordered_out(regions, rules, sights[i].name) == ordered_out &&
-            (best == NULL || sights[i].clean_ms > best->clean_ms))
-            best = &sights[i];
+        if (observations[i].is_well &&
+            is_ordered_out(regions, rules, observations[i].name) == ordered_out &&
+            (best == NULL || observations[i].clean_ms > best->clean_ms))
+            best = &observations[i];
     return best;
 }
 
@@ -257,17 +263,18 @@ best_to_rescue(const struct regions *regions, const struct region_rules *rules,
  * time and penalty. A region that an operator took out is the last resort, and is not used
  * for an outage as short as a restart. */
 static bool rescue(struct regions *regions, const struct region_rules *rules,
-                   const struct region_observation *sights, uint32_t count, uint64_t now_ms)
+                   const struct region_observation *observations, uint32_t count,
+                   uint64_t now_ms)
 {
-    if (count_active(regions, sights, count, SLICE(""), true) > 0)
+    if (count_active(regions, observations, count, SLICE(""), true) > 0)
         return false;
     const struct region_observation *best =
-        best_to_rescue(regions, rules, sights, count, false);
-    if (best == NULL && are_all_active_lost(regions, rules, sights, count))
-        best = best_to_rescue(regions, rules, sights, count, true);
+        best_to_rescue(regions, rules, observations, count, false);
+    if (best == NULL && are_all_active_lost(regions, rules, observations, count))
+        best = best_to_rescue(regions, rules, observations, count, true);
     /* The only ACTIVE one may just have been deleted. */
-    if (best == NULL && count_active(regions, sights, count, SLICE(""), false) == 0)
-        best = &sights[0];
+    if (best == NULL && count_active(regions, observations, count, SLICE(""), false) == 0)
+        best = &observations[0];
     if (best == NULL)
         return false;
     if (is_ordered_out(regions, rules, best->name))
@@ -282,13 +289,13 @@ static bool is_held(const struct region *region)
 }
 
 static bool come_back(struct regions *regions, const struct region_rules *rules,
-                      const struct region_observation *sights, uint32_t count,
+                      const struct region_observation *observations, uint32_t count,
                       uint64_t now_ms)
 {
     bool has_changed = false;
 
     for (uint32_t i = 0; i < count; i++) {
-        const struct region_observation *observation = &sights[i];
+        const struct region_observation *observation = &observations[i];
         enum region_phase phase = regions_phase(regions, observation->name);
         if (phase == REGION_ACTIVE || !observation->is_well)
             continue;
@@ -325,13 +332,13 @@ static bool is_stable(const struct region_rules *rules,
  * order was accepted with the same regions. */
 static bool can_resume_orders(const struct regions *regions,
                               const struct region_rules *rules,
-                              const struct region_observation *sights, uint32_t count)
+                              const struct region_observation *observations, uint32_t count)
 {
     uint64_t load = 0, capacity = 0;
     bool has_receiver = false, is_capacity_known = true, is_any_missing = false;
 
     for (uint32_t i = 0; i < count; i++) {
-        const struct region_observation *observation = &sights[i];
+        const struct region_observation *observation = &observations[i];
         load += observation->load;
         if (is_order_suspended(regions, observation->name) ||
             is_ordered_out(regions, rules, observation->name))
@@ -351,7 +358,7 @@ static bool can_resume_orders(const struct regions *regions,
 /* Ends a rescue that overrides an operator. The regions that were lost return without the
  * usual wait and steps, because meanwhile a region under maintenance has their traffic. */
 static bool resume_orders(struct regions *regions, const struct region_rules *rules,
-                          const struct region_observation *sights, uint32_t count,
+                          const struct region_observation *observations, uint32_t count,
                           uint64_t now_ms)
 {
     bool is_any_suspended = false, has_changed = false;
@@ -361,34 +368,34 @@ static bool resume_orders(struct regions *regions, const struct region_rules *ru
     if (!is_any_suspended)
         return false;
     for (uint32_t i = 0; i < count; i++) {
-        const struct region *region = regions_find(regions, sights[i].name);
+        const struct region *region = regions_find(regions, observations[i].name);
         if (region == NULL || region->phase != REGION_EVACUATED || is_held(region) ||
-            !sights[i].may_fail_back || !is_stable(rules, &sights[i]) ||
+            !observations[i].may_fail_back || !is_stable(rules, &observations[i]) ||
             damping_is_suppressed(&region->damping, &rules->damping, now_ms))
             continue;
-        enter(regions, sights[i].name, REGION_ACTIVE, REGION_CLEAN, now_ms);
+        enter(regions, observations[i].name, REGION_ACTIVE, REGION_CLEAN, now_ms);
         has_changed = true;
     }
-    if (!can_resume_orders(regions, rules, sights, count))
+    if (!can_resume_orders(regions, rules, observations, count))
         return has_changed;
     for (uint32_t i = 0; i < count; i++)
-        if (is_order_suspended(regions, sights[i].name))
-            resume_order(regions, sights[i].name, now_ms);
+        if (is_order_suspended(regions, observations[i].name))
+            resume_order(regions, observations[i].name, now_ms);
     return true;
 }
 
 bool regions_decide(struct regions *regions, const struct region_rules *rules,
-                    const struct region_observation *sights, uint32_t count,
+                    const struct region_observation *observations, uint32_t count,
                     uint64_t now_ms)
 {
-    if (!are_valid(sights, count))
+    if (!are_valid(observations, count))
         return false;
-    bool has_changed = drop_unseen(regions, sights, count);
+    bool has_changed = drop_unseen(regions, observations, count);
     for (unsigned pass = 0; pass < PASSES; pass++) {
-        bool again = leave(regions, rules, sights, count, now_ms);
-        again |= rescue(regions, rules, sights, count, now_ms);
-        again |= resume_orders(regions, rules, sights, count, now_ms);
-        again |= come_back(regions, rules, sights, count, now_ms);
+        bool again = leave(regions, rules, observations, count, now_ms);
+        again |= rescue(regions, rules, observations, count, now_ms);
+        again |= resume_orders(regions, rules, observations, count, now_ms);
+        again |= come_back(regions, rules, observations, count, now_ms);
         if (!again)
             break;
         has_changed = true;
@@ -423,20 +430,20 @@ uint64_t regions_next_ms(const struct regions *regions, const struct region_rule
 
 /* The total load must fit into the healthy regions that remain. */
 static enum result check_room(const struct regions *regions,
-                              const struct region_observation *sights, uint32_t count,
+                              const struct region_observation *observations, uint32_t count,
                               const struct region_order *order, struct error *err)
 {
     uint64_t load = 0, capacity = 0;
 
     for (uint32_t i = 0; i < count; i++) {
-        load += sights[i].load;
-        if (slice_equal(sights[i].name, order->name) ||
-            (!sights[i].is_well && !order->counts_the_unwell) ||
-            regions_phase(regions, sights[i].name) != REGION_ACTIVE)
+        load += observations[i].load;
+        if (slice_equal(observations[i].name, order->name) ||
+            (!observations[i].is_well && !order->counts_the_unwell) ||
+            regions_phase(regions, observations[i].name) != REGION_ACTIVE)
             continue;
-        if (sights[i].capacity == 0)
+        if (observations[i].capacity == 0)
             return GW_OK; /* unknown capacity is not checked; `doctor` reports it */
-        capacity += sights[i].capacity;
+        capacity += observations[i].capacity;
     }
     if (load <= capacity)
         return GW_OK;
@@ -447,18 +454,18 @@ static enum result check_room(const struct regions *regions,
 }
 
 static enum result apply_order(struct regions *regions, const struct region_order *order,
-                               const struct region_observation *sights, uint32_t count,
-                               uint64_t now_ms, struct error *err)
+                               const struct region_observation *observations,
+                               uint32_t count, uint64_t now_ms, struct error *err)
 {
     const struct region_observation *observation =
-        observation_of(sights, count, order->name);
+        observation_of(observations, count, order->name);
     enum region_cause cause = order->is_drill ? REGION_BY_DRILL : REGION_BY_OPERATOR;
     enum region_phase phase = regions_phase(regions, order->name);
 
-    if (!are_valid(sights, count) || observation == NULL)
+    if (!are_valid(observations, count) || observation == NULL)
         return error_set(err, GW_NOT_FOUND, "there is no region '%.*s'",
                          SLICE_ARG(order->name));
-    drop_unseen(regions, sights, count);
+    drop_unseen(regions, observations, count);
     if (order->type == REGION_RESTORE) {
         if (phase == REGION_ACTIVE || (phase == REGION_RECOVERING && !order->is_forced))
             return GW_OK;
@@ -477,14 +484,14 @@ static enum result apply_order(struct regions *regions, const struct region_orde
         return GW_OK;
     }
     if (phase == REGION_ACTIVE) {
-        if (count_active(regions, sights, count, order->name, false) == 0 ||
+        if (count_active(regions, observations, count, order->name, false) == 0 ||
             (observation->is_well &&
-             count_active(regions, sights, count, order->name, true) == 0))
+             count_active(regions, observations, count, order->name, true) == 0))
             return error_set(err, GW_CONFLICT,
                              "no other active region is well: traffic would have nowhere "
                              "to go");
         if (!order->is_forced) {
-            enum result result = check_room(regions, sights, count, order, err);
+            enum result result = check_room(regions, observations, count, order, err);
             if (result != GW_OK)
                 return result;
         }
@@ -499,10 +506,10 @@ static enum result apply_order(struct regions *regions, const struct region_orde
 }
 
 enum result regions_order(struct regions *regions, const struct region_order *order,
-                          const struct region_observation *sights, uint32_t count,
+                          const struct region_observation *observations, uint32_t count,
                           uint64_t now_ms, struct error *err)
 {
-    enum result result = apply_order(regions, order, sights, count, now_ms, err);
+    enum result result = apply_order(regions, order, observations, count, now_ms, err);
 
     /* An operator's new order replaces the suspended one. */
     if (result == GW_OK && !order->is_drill && is_order_suspended(regions, order->name))

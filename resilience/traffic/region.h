@@ -83,7 +83,7 @@ struct regions {
 /* The observations must be sorted by name, unique and at most REGIONS_MAX; otherwise
  * nothing is decided. Returns whether anything changed. */
 bool regions_decide(struct regions *regions, const struct region_rules *rules,
-                    const struct region_observation *sights, uint32_t count,
+                    const struct region_observation *observations, uint32_t count,
                     uint64_t now_ms);
 
 enum region_order_type { REGION_DRAIN, REGION_EVACUATE, REGION_RESTORE };
@@ -99,7 +99,7 @@ struct region_order {
 /* Applies an operator's order. On GW_NOT_FOUND or GW_CONFLICT nothing changes and `err`
  * gives the reason. Repeating an order returns GW_OK. */
 enum result regions_order(struct regions *regions, const struct region_order *order,
-                          const struct region_observation *sights, uint32_t count,
+                          const struct region_observation *observations, uint32_t count,
                           uint64_t now_ms, struct error *err);
 
 /* Ends a drill that began at `begun_ms` on region `name` (may be empty). Regions that were
@@ -127,7 +127,7 @@ bool regions_unpack(struct slice bytes, struct regions *ret_regions);
 struct region_act {
     struct region_rules rules;
     uint32_t observation_count;
-    struct region_observation sights[REGIONS_MAX]; /* by name */
+    struct region_observation observations[REGIONS_MAX]; /* by name */
     bool has_order;
     struct region_order order;
 };

@@ -17,49 +17,49 @@ static void pack_damping(struct buffer *out, const struct damping_rules *rules)
 }
 
 /* Sets `failed` where the number is above `most`. */
-static uint64_t read_u64(struct wire *in, uint64_t most)
+static uint64_t read_u64(struct unpack_reader *in, uint64_t most)
 {
     uint64_t value = 0;
 
-    if (wire_read_u64(in, &value) && value > most)
+    if (unpack_read_u64(in, &value) && value > most)
         in->failed = true;
     return in->failed ? 0 : value;
 }
 
-static void read_array(struct wire *in, size_t wanted)
+static void read_array(struct unpack_reader *in, size_t wanted)
 {
     size_t count;
 
-    if (wire_read_array(in, &count) && count != wanted)
+    if (unpack_read_array(in, &count) && count != wanted)
         in->failed = true;
 }
 
-static size_t read_array_max(struct wire *in, size_t most)
+static size_t read_array_max(struct unpack_reader *in, size_t most)
 {
     size_t count = 0;
 
-    if (wire_read_array(in, &count) && count > most)
+    if (unpack_read_array(in, &count) && count > most)
         in->failed = true;
     return in->failed ? 0 : count;
 }
 
-static bool read_bool(struct wire *in)
+static bool read_bool(struct unpack_reader *in)
 {
     bool value = false;
 
-    return wire_read_bool(in, &value) && value;
+    return unpack_read_bool(in, &value) && value;
 }
 
-static struct slice read_name(struct wire *in)
+static struct slice read_name(struct unpack_reader *in)
 {
     struct slice name = {"", 0};
 
-    if (wire_read_string(in, &name) && (name.size == 0 || name.size >= REGION_NAME_SIZE))
+    if (unpack_read_string(in, &name) && (name.size == 0 || name.size >= REGION_NAME_SIZE))
         in->failed = true;
     return in->failed ? SLICE("") : name;
 }
 
-static bool is_done(const struct wire *in)
+static bool is_done(const struct unpack_reader *in)
 {
     return !in->failed && in->rest.size == 0;
 }
@@ -93,9 +93,9 @@ void regions_pack(struct buffer *out, const struct regions *regions)
 bool regions_unpack(struct slice bytes, struct regions *ret_regions)
 {
     struct regions regions = {.count = 0};
-    struct wire in;
+    struct unpack_reader in;
 
-    wire_init(&in, bytes);
+    unpack_reader_init(&in, bytes);
     read_array(&in, 2);
     read_u64(&in, 1);
     regions.count = (uint32_t)read_array_max(&in, REGIONS_MAX);
@@ -138,7 +138,7 @@ static void pack_rules(struct buffer *out, const struct region_rules *rules)
     pack_damping(out, &rules->damping);
 }
 
-static void read_rules(struct wire *in, struct region_rules *rules)
+static void read_rules(struct unpack_reader *in, struct region_rules *rules)
 {
     read_array(in, 10);
     rules->is_auto = read_bool(in);
@@ -164,7 +164,7 @@ void region_act_pack(struct buffer *out, const struct region_act *act)
     pack_rules(out, &act->rules);
     pack_array(out, act->observation_count);
     for (uint32_t i = 0; i < act->observation_count; i++) {
-        const struct region_observation *observation = &act->sights[i];
+        const struct region_observation *observation = &act->observations[i];
         pack_array(out, 8);
         pack_text(out, observation->name);
         pack_bool(out, observation->is_well);
@@ -191,16 +191,16 @@ void region_act_pack(struct buffer *out, const struct region_act *act)
 
 bool region_act_unpack(struct slice bytes, struct region_act *ret_act)
 {
-    struct wire in;
+    struct unpack_reader in;
 
     memset(ret_act, 0, sizeof *ret_act);
-    wire_init(&in, bytes);
+    unpack_reader_init(&in, bytes);
     read_array(&in, 4);
     read_u64(&in, 1);
     read_rules(&in, &ret_act->rules);
     ret_act->observation_count = (uint32_t)read_array_max(&in, REGIONS_MAX);
     for (uint32_t i = 0; i < ret_act->observation_count; i++) {
-        struct region_observation *observation = &ret_act->sights[i];
+        struct region_observation *observation = &ret_act->observations[i];
         read_array(&in, 8);
         observation->name = read_name(&in);
         observation->is_well = read_bool(&in);
@@ -211,7 +211,7 @@ bool region_act_unpack(struct slice bytes, struct region_act *ret_act)
         observation->load = read_u64(&in, UINT32_MAX);
         observation->capacity = read_u64(&in, UINT32_MAX);
     }
-    ret_act->has_order = !wire_take_nil(&in);
+    ret_act->has_order = !unpack_take_nil(&in);
     if (ret_act->has_order) {
         read_array(&in, 5);
         ret_act->order.type = (enum region_order_type)read_u64(&in, REGION_RESTORE);

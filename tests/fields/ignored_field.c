@@ -21,11 +21,11 @@ __typeof__(schema_unpack) __real_schema_unpack, __wrap_schema_unpack;
 __typeof__(catalog_check) __real_catalog_check, __wrap_catalog_check;
 /* NOLINTEND(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp) */
 
-struct ear {
-    struct slice deaf;    /* the ignored field; empty: none */
-    struct slice instead; /* YAML; empty: the default */
-    FILE *heard;          /* NULL: GW_HEARD is not set */
-    struct arena *arena;  /* of the object */
+struct override {
+    struct slice ignored_field; /* the ignored field; empty: none */
+    struct slice instead;       /* YAML; empty: the default */
+    FILE *heard;                /* NULL: GW_HEARD is not set */
+    struct arena *arena;        /* of the object */
 };
 
 static size_t slot_size(const struct field *field)
@@ -61,24 +61,25 @@ static size_t slot_size(const struct field *field)
     }
 }
 
-static void mishear(const struct ear *ear, const struct field *field, void *slot)
+static void replace_value(const struct override *override, const struct field *field,
+                          void *slot)
 {
     struct diagnostics diagnostics;
 
     diagnostics_init(&diagnostics);
     struct decode decode = {
-        .arena = ear->arena, .diagnostics = &diagnostics, .quiet = true};
+        .arena = override->arena, .diagnostics = &diagnostics, .quiet = true};
     const struct value *value =
-        yaml_read(ear->arena, SLICE(""), ear->instead, &diagnostics);
+        yaml_read(override->arena, SLICE(""), override->instead, &diagnostics);
     if (value == NULL || !decode_field(&decode, field, value->first, slot)) {
-        fprintf(stderr, "'%.*s' is no value for %s\n", SLICE_ARG(ear->instead),
+        fprintf(stderr, "'%.*s' is no value for %s\n", SLICE_ARG(override->instead),
                 field->name);
         abort();
     }
     diagnostics_deinit(&diagnostics);
 }
 
-static void walk(const struct ear *ear, const struct schema *schema, char *object,
+static void walk(const struct override *override, const struct schema *schema, char *object,
                  const char *above)
 {
     for (const struct field *field = schema->fields; field->name != NULL; field++) {
@@ -87,12 +88,12 @@ static void walk(const struct ear *ear, const struct schema *schema, char *objec
             continue;
         path_of(field, above, path);
         if (path_is_leaf(field, path)) {
-            if (ear->heard != NULL)
-                fprintf(ear->heard, "heard %s\n", path);
-            if (!slice_equal(slice_from_string(path), ear->deaf))
+            if (override->heard != NULL)
+                fprintf(override->heard, "heard %s\n", path);
+            if (!slice_equal(slice_from_string(path), override->ignored_field))
                 continue;
-            if (ear->instead.size > 0) {
-                mishear(ear, field, slot);
+            if (override->instead.size > 0) {
+                replace_value(override, field, slot);
                 continue;
             }
             memcpy(slot, (const char *)schema_usual(schema) + field->offset,
@@ -101,28 +102,28 @@ static void walk(const struct ear *ear, const struct schema *schema, char *objec
         } else if (field->shape == FIELD_LIST) {
             ARRAY(char) *list = (void *)slot;
             for (size_t i = 0; i < list->count; i++)
-                walk(ear, field->schema, list->items + i * field->item_size, path);
+                walk(override, field->schema, list->items + i * field->item_size, path);
         } else {
-            walk(ear, field->schema,
+            walk(override, field->schema,
                  field->type == FIELD_SECTION ? *(char **)(void *)slot : slot, path);
         }
     }
 }
 
-static void hear(struct arena *arena, const struct schema *schema, void *object,
-                 const char *name)
+static void apply_override(struct arena *arena, const struct schema *schema, void *object,
+                           const char *name)
 {
-    const char *heard = getenv("GW_HEARD"), *deaf = getenv("GW_IGNORED_FIELD");
-    struct ear ear = {.instead = slice_from_string(deaf),
-                      .heard = heard == NULL ? NULL : fopen(heard, "ae"),
-                      .arena = arena};
+    const char *heard = getenv("GW_HEARD"), *ignored_field = getenv("GW_IGNORED_FIELD");
+    struct override override = {.instead = slice_from_string(ignored_field),
+                                .heard = heard == NULL ? NULL : fopen(heard, "ae"),
+                                .arena = arena};
 
-    if (deaf != NULL)
-        slice_next(&ear.instead, '=', &ear.deaf);
-    if (deaf != NULL || ear.heard != NULL)
-        walk(&ear, schema, object, name);
-    if (ear.heard != NULL)
-        fclose(ear.heard);
+    if (ignored_field != NULL)
+        slice_next(&override.instead, '=', &override.ignored_field);
+    if (ignored_field != NULL || override.heard != NULL)
+        walk(&override, schema, object, name);
+    if (override.heard != NULL)
+        fclose(override.heard);
 }
 
 bool __wrap_schema_decode(struct decode *decode, const struct schema *schema,
@@ -131,9 +132,9 @@ bool __wrap_schema_decode(struct decode *decode, const struct schema *schema,
     if (!__real_schema_decode(decode, schema, value, object))
         return false;
     if (strcmp(schema->name, "gwd.yaml") == 0)
-        hear(decode->arena, schema, object, "gwd");
-    else if (!DEAF_NODE)
-        hear(decode->arena, schema, object, schema->name);
+        apply_override(decode->arena, schema, object, "gwd");
+    else if (!IS_NODE)
+        apply_override(decode->arena, schema, object, schema->name);
     return true;
 }
 
@@ -145,7 +146,7 @@ enum result __wrap_schema_unpack(struct arena *arena, const struct schema *schem
         __real_schema_unpack(arena, schema, bytes, object, ret_unknown, err);
 
     if (result == GW_OK)
-        hear(arena, schema, object, schema->name);
+        apply_override(arena, schema, object, schema->name);
     return result;
 }
 

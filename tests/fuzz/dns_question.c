@@ -11,7 +11,7 @@
 
 static struct steer_config steer_config = {.ttl_s = 20, .answers = 4, .serial = 7};
 static struct steer_config_region regions[2] = {{.weight = 100}, {.weight = 50}};
-static struct chart chart;
+static struct node_table node_table;
 
 static void set_up(void)
 {
@@ -29,19 +29,20 @@ static void set_up(void)
     CHECK(domain_parse(SLICE("ops.gw.test"), &steer_config.contact));
     CHECK(domain_parse(SLICE("ns1.gw.test"), &steer_config.nameservers[0]));
     steer_config.nameserver_count = 1;
-    for (chart.count = 0; chart.count < 4; chart.count++) {
-        struct chart_node *node = &chart.nodes[chart.count];
-        snprintf(node->name, sizeof node->name, "n%zu", chart.count);
-        snprintf(node->region, sizeof node->region, chart.count % 2 == 0 ? "eu" : "us");
+    for (node_table.count = 0; node_table.count < 4; node_table.count++) {
+        struct node_table_node *node = &node_table.nodes[node_table.count];
+        snprintf(node->name, sizeof node->name, "n%zu", node_table.count);
+        snprintf(node->region, sizeof node->region,
+                 node_table.count % 2 == 0 ? "eu" : "us");
         snprintf(node->ports[0].listener, 64, "https");
         node->ports[0].port = 443;
         node->is_heard = node->is_ready = node->has_dns = true;
         node->weight = node->share = node->open = 100;
         node->ip4_count = node->ip6_count = node->port_count = 1;
         node->ip4[0][0] = 10;
-        node->ip4[0][3] = (uint8_t)chart.count;
+        node->ip4[0][3] = (uint8_t)node_table.count;
         node->ip6[0][0] = 0xfd;
-        node->ip6[0][15] = (uint8_t)chart.count;
+        node->ip6[0][15] = (uint8_t)node_table.count;
     }
 }
 
@@ -76,7 +77,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
     if (size == 0)
         return 0;
-    if (chart.count == 0)
+    if (node_table.count == 0)
         set_up();
     rng_init(&rng, 1); /* the same input does the same */
     char *message = exact_copy(data + 1, size - 1);
@@ -87,7 +88,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
                                    .is_tcp = (data[0] & 1) != 0,
                                    .is_short = (data[0] & 2) != 0,
                                    .is_v6 = (data[0] & 4) != 0};
-    size_t reply_size = zone_answer(&steer_config, &chart, &call, &rng, reply, &result);
+    size_t reply_size =
+        zone_answer(&steer_config, &node_table, &call, &rng, reply, &result);
     if (reply_size == 0)
         CHECK(result == ZONE_IGNORED);
     else

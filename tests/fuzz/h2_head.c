@@ -56,7 +56,7 @@ static void check(const struct http_message *message, bool is_request)
     size_t count =
         is_request
             ? h2_head_of_request(head, SLICE("http"), fields_out, HEADERS + H2_HEAD_EXTRA)
-            : h2_head_of_answer(head, fields_out, HEADERS + H2_HEAD_EXTRA, &status);
+            : h2_head_of_response(head, fields_out, HEADERS + H2_HEAD_EXTRA, &status);
     CHECK(count > 0);
     if (is_request) {
         CHECK(slice_equal(again.host, message->host) &&

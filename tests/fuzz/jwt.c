@@ -16,29 +16,30 @@ static const char keys[] = "{\"keys\":[{\"kty\":\"EC\",\"crv\":\"P-256\",\"kid\"
                            "{\"kty\":\"OKP\",\"crv\":\"Ed25519\","
                            "\"x\":\"11qYAYKxCrfVS_7TyWQHOg7hcvPapiMlrwIaaPcHURo\"}]}";
 
-static void check_value(const struct scan_value *value, struct arena *arena, unsigned depth)
+static void check_value(const struct json_scan_value *value, struct arena *arena,
+                        unsigned depth)
 {
-    struct scan_value part, name;
+    struct json_scan_value part, name;
 
     CHECK(depth < 20);
     struct slice text = jwt_text(value, ',', arena);
     CHECK(text.data != NULL && text.size <= value->text.size + 1 && slice_is_utf8(text));
-    if (value->type == SCAN_STRING)
+    if (value->type == JSON_SCAN_STRING)
         CHECK(memchr(text.data, '\0', text.size) == NULL);
     for (struct slice rest = value->text;
-         value->type == SCAN_ARRAY && scan_item(&rest, &part);)
+         value->type == JSON_SCAN_ARRAY && json_scan_item(&rest, &part);)
         check_value(&part, arena, depth + 1);
     for (struct slice rest = value->text;
-         value->type == SCAN_OBJECT && scan_member(&rest, &name, &part);)
+         value->type == JSON_SCAN_OBJECT && json_scan_member(&rest, &name, &part);)
         check_value(&part, arena, depth + 1);
 }
 
 static void fuzz_json(struct slice text, struct arena *arena)
 {
-    struct scan_value value;
+    struct json_scan_value value;
     json_error_t error;
 
-    if (!scan_text(text, &value))
+    if (!json_scan_text(text, &value))
         return;
     json_t *same = json_loadb(text.data, text.size, JSON_DECODE_ANY, &error);
     CHECK(same != NULL || json_error_code(&error) == json_error_numeric_overflow);
@@ -59,7 +60,7 @@ static void fuzz_token(struct slice token, const struct jwks *jwks, struct arena
     if (jwt_read_claims(&jwt, arena) != JWT_OK)
         return;
     jwt_check(&jwt, &rules, 1700000000000u);
-    const struct scan_value *nested = jwt_claim(&jwt, SLICE("a.a.a"));
+    const struct json_scan_value *nested = jwt_claim(&jwt, SLICE("a.a.a"));
     if (nested != NULL)
         jwt_text(nested, ',', arena);
 }

@@ -20,7 +20,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
             for (unsigned i = 0; i < args->n_entries; i++) {
                 CHECK(args->entries[i].term > 0 && args->entries[i].term <= args->term);
                 CHECK(args->entries[i].type != RAFT_CHANGE ||
-                      conf_is_sound(
+                      conf_is_valid(
                           slice_of(args->entries[i].buf.base, args->entries[i].buf.len)));
             }
         buffer_init(&again, 0);

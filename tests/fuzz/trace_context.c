@@ -16,7 +16,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         CHECK(memcmp(out + 3, memory + 3, TRACE_PARENT_SIZE - 5) == 0);
         CHECK(trace_context_parse(slice_of(out, sizeof out), &again));
         CHECK(memcmp(&context, &again, sizeof context) == 0);
-        CHECK(trace_context_chance(&context) >> 56 == 0);
+        CHECK(trace_context_randomness(&context) >> 56 == 0);
     }
     if (trace_state_is_valid(input))
         CHECK(memchr(memory, '\n', size) == NULL && memchr(memory, '=', size) != NULL);

@@ -37,8 +37,8 @@ static void fuzz_readings(struct slice path)
 
 static void fuzz_path(struct slice path)
 {
-    char *out = malloc(URI_PATH_ROOM(path.size)),
-         *scratch = malloc(URI_PATH_ROOM(3 * path.size));
+    char *out = malloc(URI_PATH_CAPACITY(path.size)),
+         *scratch = malloc(URI_PATH_CAPACITY(3 * path.size));
     struct slice normal, again;
 
     if (uri_path_normalise(path, out, &normal)) {

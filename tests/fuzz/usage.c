@@ -13,10 +13,10 @@ static void read_items(struct slice bytes)
     static struct usage_item items[USAGE_ITEMS];
     struct usage_page page = {0};
     struct buffer out;
-    struct wire in;
+    struct unpack_reader in;
     uint32_t count;
 
-    wire_init(&in, bytes);
+    unpack_reader_init(&in, bytes);
     if (!usage_items_read(&in, WALL_MS * NS_IN_MS, items, &count))
         return;
     for (uint32_t i = 0; i < count; i++)

@@ -43,13 +43,13 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct breaker_act act;
     struct breaker_rules rules;
     struct node_vote votes[VOTES_MAX];
-    struct wire in;
+    struct unpack_reader in;
 
     try_message(slice_of(bytes, size));
     if (breaker_unpack(slice_of(bytes, size), &breaker))
         check_record(&breaker);
     breaker = (struct breaker){.state = BREAKER_CLOSED};
-    wire_init(&in, slice_of(bytes, size));
+    unpack_reader_init(&in, slice_of(bytes, size));
     while (in.rest.size > 0 && breaker_act_unpack(&in, &act, &rules, votes)) {
         input.key = act.key;
         if (breaker_apply(&breaker, &act, &input) == BREAKER_CHANGED)

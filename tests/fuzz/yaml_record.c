@@ -16,15 +16,15 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct resource *resource = resource_unpack(key, slice_of(bytes, size - 1), 1, 2, &err);
     if (resource != NULL) {
         struct buffer packed, json;
-        struct emit emit;
+        struct json_writer writer;
         buffer_init(&packed, 0);
         buffer_init(&json, 0);
         resource_pack(&packed, resource);
         struct resource *back = resource_unpack(key, buffer_slice(&packed), 1, 2, &err);
         CHECK(back != NULL);
         CHECK(resource_equal(resource, back));
-        emit_init(&emit, &json, false);
-        resource_emit(&emit, resource, RESOURCE_EFFECTIVE);
+        json_writer_init(&writer, &json, false);
+        resource_emit(&writer, resource, RESOURCE_EFFECTIVE);
         CHECK(!json.failed);
         resource_unref(back);
         resource_unref(resource);

@@ -23,15 +23,15 @@ static void check_packed(const struct resource *resource)
 static void check_printed(const struct resource *resource)
 {
     struct buffer json;
-    struct emit emit;
+    struct json_writer writer;
     struct arena arena;
     struct diagnostics diagnostics;
     struct error err;
     buffer_init(&json, 0);
     arena_init(&arena, 0, 0);
     diagnostics_init(&diagnostics);
-    emit_init(&emit, &json, false);
-    resource_emit(&emit, resource, RESOURCE_GET);
+    json_writer_init(&writer, &json, false);
+    resource_emit(&writer, resource, RESOURCE_GET);
     CHECK(!json.failed);
     struct value *tree = json_read(&arena, buffer_slice(&json), &err);
     CHECK(tree != NULL);

@@ -3,4 +3,4 @@
  * stored format 1 and know nothing newer. */
 #include "store/format.h"
 
-const uint64_t format_spoken = FORMAT_OLDEST;
+const uint64_t format_supported = FORMAT_OLDEST;

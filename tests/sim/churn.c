@@ -345,7 +345,7 @@ void churn_reply(struct sim_node *node, uint64_t sequence,
     default:
         sim_violation(sim, "the operator's %s of n%d: %s",
                       fault_name((enum fault_kind)sim->operator.kind), about->slot,
-                      result_word(reply->result));
+                      result_name(reply->result));
         return;
     }
     if (sim->operator.is_giving_up_vote) {

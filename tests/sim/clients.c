@@ -312,7 +312,7 @@ static void write_answered(struct sim_node *node, const struct asked *asked,
         if (is_current)
             sim_violation(sim, "client %d operation %zu expecting %llu: %s", asked->client,
                           asked->operation, (unsigned long long)client->expected,
-                          result_word(reply->result));
+                          result_name(reply->result));
         return;
     }
     operation->answered_us = sim->now_us;

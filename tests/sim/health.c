@@ -155,7 +155,7 @@ static int number_of(const struct health_node *health, const void *tag)
     return (int)((const struct health_tag *)tag - health->tags);
 }
 
-static void hook_say(void *owner, void *tag, const struct observer_word *word)
+static void hook_say(void *owner, void *tag, const struct observer_decision *word)
 {
     way_said(owner, number_of(owner, tag), word);
     ((struct health_tag *)tag)->word = *word;
@@ -346,7 +346,7 @@ static void hear(struct sim_node *node, uint64_t from, struct slice message)
         if (items[i].type == MESSAGE_ASK)
             observer_asked(health->observer, items[i].key, &time);
         else if (health->arbiter != NULL)
-            arbiter_hear(health->arbiter, &items[i], time.log_ms);
+            arbiter_receive(health->arbiter, &items[i], time.log_ms);
     }
 }
 

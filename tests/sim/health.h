@@ -37,7 +37,7 @@
 
 /* A name as a machine sees it: number 0 is a Service, the next ones its endpoints. */
 struct health_tag {
-    struct observer_word word;
+    struct observer_decision word;
     struct observer_probe probe; /* number 0: none wanted, or in flight */
     uint64_t asked_ms;
     unsigned failed, succeeded; /* checks in a row */
@@ -151,7 +151,7 @@ uint64_t way_asked(const struct health_node *health);
 /* Another Service to probe the path with; -1: none. */
 int way_choose(struct health_node *health);
 /* Takes the observer's decision about a Service. */
-void way_said(struct health_node *health, int name, const struct observer_word *word);
+void way_said(struct health_node *health, int name, const struct observer_decision *word);
 /* Checks a verdict that opens, on the egress path or on a Service behind it. */
 void way_check_vote(struct sim *sim, int region, const struct node_vote *vote);
 void way_check_other(struct sim *sim, int number, const struct breaker *after);
@@ -166,7 +166,7 @@ void regions_applied(struct sim *sim, struct txn *txn, uint64_t index,
 struct health_tag *routes_tag(struct health_node *health, struct slice name);
 bool routes_admit(struct health_node *health, int service, uint64_t client);
 /* Records a request on its route, and adds the route to the endpoint's `news`. */
-void routes_hear(struct health_node *health, int service, struct observer_news *news);
+void routes_hear(struct health_node *health, int service, struct observer_outcomes *news);
 /* Ends the trials that no request took. */
 void routes_turn(struct health_node *health);
 

@@ -245,7 +245,7 @@ void hunt_seeds(struct hunt *hunt)
         struct schedule schedule;
         hunt_draw(hunt, hunt->first + started++, &schedule);
         schedule.workarounds_off = hunt->workarounds_off;
-        schedule.plant = hunt->plant;
+        schedule.injected_bug = hunt->injected_bug;
         schedule.is_lying = hunt->is_lying;
         start(&jobs[slot], slot, &schedule, false);
     }
@@ -285,10 +285,10 @@ static bool finds(const struct schedule *schedule, const struct schedule_aim *ai
 {
     struct schedule with = *schedule, without = *schedule;
 
-    if (aim->beside[0] != '\0' &&
-        !(plant_apply(aim->beside, &with) && plant_apply(aim->beside, &without)))
+    if (aim->beside[0] != '\0' && !(injected_bug_apply(aim->beside, &with) &&
+                                    injected_bug_apply(aim->beside, &without)))
         return false;
-    return plant_apply(aim->plant, &with) && !hunt_passes(&with, false) &&
+    return injected_bug_apply(aim->injected_bug, &with) && !hunt_passes(&with, false) &&
            hunt_passes(&without, false);
 }
 
@@ -304,24 +304,24 @@ static bool try_schedule(const char *path, const char *name)
         return false;
     }
     bool is_good = hunt_passes(&schedule, true);
-    for (unsigned i = 0; i < aim.tries && is_good && !is_found && aim.plant[0] != '\0';
-         i++) {
+    for (unsigned i = 0;
+         i < aim.tries && is_good && !is_found && aim.injected_bug[0] != '\0'; i++) {
         struct schedule other = schedule;
         other.seed += i;
         is_found = finds(&other, &aim);
         if (is_found)
-            printf("ok schedule %s: finds %s, seed %llu\n", name, aim.plant,
+            printf("ok schedule %s: finds %s, seed %llu\n", name, aim.injected_bug,
                    (unsigned long long)other.seed);
     }
     if (is_found)
-        plant_shown(aim.plant);
-    else if (is_good && aim.plant[0] != '\0')
+        injected_bug_shown(aim.injected_bug);
+    else if (is_good && aim.injected_bug[0] != '\0')
         printf("not ok schedule %s: does not find the planted bug '%s' in %u seeds\n", name,
-               aim.plant, aim.tries);
+               aim.injected_bug, aim.tries);
     else
         printf("%s schedule %s\n", is_good ? "ok" : "not ok", name);
     schedule_free(&schedule);
-    return is_good && (is_found || aim.plant[0] == '\0');
+    return is_good && (is_found || aim.injected_bug[0] == '\0');
 }
 
 static int is_schedule(const struct dirent *entry)

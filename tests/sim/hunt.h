@@ -7,7 +7,7 @@
 struct hunt {
     uint64_t first, count, seconds, deadline_ms; /* of time_monotonic_ms; 0: none */
     unsigned jobs, workarounds_off;
-    const char *plant;
+    const char *injected_bug;
     bool is_lying, has_upstreams;
     bool stops_at_failure, is_loud; /* loud: failures are printed, shrunk and saved */
     const char *save_dir;           /* or NULL */
@@ -29,14 +29,14 @@ void hunt_shrink(struct schedule *schedule);
  * Returns how many did not; *ret_run: how many there were. */
 unsigned hunt_schedules(const char *dir, unsigned *ret_run);
 /* Reports how many seeds it takes to find each injected bug. Returns the number missed. */
-unsigned hunt_plants(uint64_t seeds, uint64_t seconds, unsigned jobs, const char *only,
-                     unsigned *ret_run);
+unsigned hunt_injected_bugs(uint64_t seeds, uint64_t seconds, unsigned jobs,
+                            const char *only, unsigned *ret_run);
 /* Injects the bug. Returns false if there is no such bug. */
-bool plant_apply(const char *name, struct schedule *schedule);
+bool injected_bug_apply(const char *name, struct schedule *schedule);
 /* Records that a saved schedule has found the bug. */
-void plant_shown(const char *name);
+void injected_bug_shown(const char *name);
 /* After the saved schedules: counts the bugs that they should have found and did not,
  * and the guards that have no injected bug. */
-unsigned plants_unshown(void);
+unsigned injected_bugs_unshown(void);
 
 #endif

@@ -17,34 +17,34 @@ static const struct {
     const char *name;
     unsigned workarounds_off;
     enum shown shown;
-    bool is_planted; /* by this name in the product's source */
+    bool is_in_product; /* by this name in the product's source */
     bool is_lying;
     bool has_upstreams; /* shows only where there are some */
-} plants[] = {
-    {"early-durable", .is_planted = true},
-    {"vote-any-term", .is_planted = true, .shown = BY_SCHEDULE},
-    {"vote-any-log", .is_planted = true},
-    {"vote-forgotten", .is_planted = true},
-    {"dump-without-sessions", .is_planted = true},
-    {"dump-without-conf", .is_planted = true},
-    {"applied-twice", .is_planted = true},
-    {"stale-read", .is_planted = true, .shown = BY_SCHEDULE},
-    {"unseen-read", .is_planted = true},
-    {"ack-early", .is_planted = true},
-    {"truncation-lost", .is_planted = true},
-    {"precondition-skipped", .is_planted = true},
-    {"session-lost", .is_planted = true},
-    {"fast-stamps", .is_planted = true},
-    {"probe-two-holders", .is_planted = true, .has_upstreams = true},
-    {"verdict-unproven", .is_planted = true, .has_upstreams = true},
-    {"verdict-alone", .is_planted = true, .has_upstreams = true},
-    {"lapse-is-failure", .is_planted = true, .has_upstreams = true},
-    {"backoff-by-clock", .is_planted = true, .has_upstreams = true},
-    {"backoff-while-down", .is_planted = true, .has_upstreams = true},
-    {"one-client-trips", .is_planted = true, .has_upstreams = true},
-    {"route-trips-service", .is_planted = true, .has_upstreams = true},
-    {"way-for-one", .is_planted = true, .has_upstreams = true},
-    {"way-by-cut", .is_planted = true, .has_upstreams = true},
+} injected_bugs[] = {
+    {"early-durable", .is_in_product = true},
+    {"vote-any-term", .is_in_product = true, .shown = BY_SCHEDULE},
+    {"vote-any-log", .is_in_product = true},
+    {"vote-forgotten", .is_in_product = true},
+    {"dump-without-sessions", .is_in_product = true},
+    {"dump-without-conf", .is_in_product = true},
+    {"applied-twice", .is_in_product = true},
+    {"stale-read", .is_in_product = true, .shown = BY_SCHEDULE},
+    {"unseen-read", .is_in_product = true},
+    {"ack-early", .is_in_product = true},
+    {"truncation-lost", .is_in_product = true},
+    {"precondition-skipped", .is_in_product = true},
+    {"session-lost", .is_in_product = true},
+    {"fast-stamps", .is_in_product = true},
+    {"probe-two-holders", .is_in_product = true, .has_upstreams = true},
+    {"verdict-unproven", .is_in_product = true, .has_upstreams = true},
+    {"verdict-alone", .is_in_product = true, .has_upstreams = true},
+    {"lapse-is-failure", .is_in_product = true, .has_upstreams = true},
+    {"backoff-by-clock", .is_in_product = true, .has_upstreams = true},
+    {"backoff-while-down", .is_in_product = true, .has_upstreams = true},
+    {"one-client-trips", .is_in_product = true, .has_upstreams = true},
+    {"route-trips-service", .is_in_product = true, .has_upstreams = true},
+    {"way-for-one", .is_in_product = true, .has_upstreams = true},
+    {"way-by-cut", .is_in_product = true, .has_upstreams = true},
     {"lying-disk", .is_lying = true},
     {"send-before-outbox", WORKAROUND_OUTBOX},
     {"label-by-state", WORKAROUND_LABEL},
@@ -65,27 +65,27 @@ static const struct {
     {"guard-O-standby-refuses", WORKAROUND_ANY_ROLE, BY_SCHEDULE},
     {"guard-P-told-of-demotion", WORKAROUND_DEMOTION, BY_SCHEDULE},
 };
-#define PLANT_COUNT (sizeof plants / sizeof plants[0])
+#define INJECTED_BUG_COUNT (sizeof injected_bugs / sizeof injected_bugs[0])
 
-static bool is_shown[PLANT_COUNT];
+static bool is_shown[INJECTED_BUG_COUNT];
 
-void plant_shown(const char *name)
+void injected_bug_shown(const char *name)
 {
-    for (size_t i = 0; i < PLANT_COUNT; i++) {
-        if (strcmp(plants[i].name, name) == 0)
+    for (size_t i = 0; i < INJECTED_BUG_COUNT; i++) {
+        if (strcmp(injected_bugs[i].name, name) == 0)
             is_shown[i] = true;
     }
 }
 
-unsigned plants_unshown(void)
+unsigned injected_bugs_unshown(void)
 {
     unsigned missed = 0, guards = 0;
 
-    for (size_t i = 0; i < PLANT_COUNT; i++) {
-        guards |= plants[i].workarounds_off;
-        if (plants[i].shown != BY_SCHEDULE || is_shown[i])
+    for (size_t i = 0; i < INJECTED_BUG_COUNT; i++) {
+        guards |= injected_bugs[i].workarounds_off;
+        if (injected_bugs[i].shown != BY_SCHEDULE || is_shown[i])
             continue;
-        printf("not ok planted bug %s: no schedule finds it\n", plants[i].name);
+        printf("not ok planted bug %s: no schedule finds it\n", injected_bugs[i].name);
         missed++;
     }
     for (unsigned i = 0; i < WORKAROUND_COUNT; i++) {
@@ -97,15 +97,15 @@ unsigned plants_unshown(void)
     return missed;
 }
 
-bool plant_apply(const char *name, struct schedule *schedule)
+bool injected_bug_apply(const char *name, struct schedule *schedule)
 {
-    for (size_t i = 0; i < PLANT_COUNT; i++) {
-        if (strcmp(plants[i].name, name) != 0)
+    for (size_t i = 0; i < INJECTED_BUG_COUNT; i++) {
+        if (strcmp(injected_bugs[i].name, name) != 0)
             continue;
-        schedule->workarounds_off |= plants[i].workarounds_off;
-        if (plants[i].is_planted)
-            schedule->plant = plants[i].name;
-        schedule->is_lying = schedule->is_lying || plants[i].is_lying;
+        schedule->workarounds_off |= injected_bugs[i].workarounds_off;
+        if (injected_bugs[i].is_in_product)
+            schedule->injected_bug = injected_bugs[i].name;
+        schedule->is_lying = schedule->is_lying || injected_bugs[i].is_lying;
         return true;
     }
     return false;
@@ -122,36 +122,38 @@ static bool passes_without(const struct hunt *hunt)
     return is_pass;
 }
 
-unsigned hunt_plants(uint64_t seeds, uint64_t seconds, unsigned jobs, const char *only,
-                     unsigned *ret_run)
+unsigned hunt_injected_bugs(uint64_t seeds, uint64_t seconds, unsigned jobs,
+                            const char *only, unsigned *ret_run)
 {
     unsigned missed = 0;
 
     *ret_run = 0;
-    for (size_t i = 0; i < PLANT_COUNT; i++) {
-        struct hunt hunt = {.first = 1,
-                            .count = seeds,
-                            .seconds = seconds,
-                            .jobs = jobs,
-                            .workarounds_off = plants[i].workarounds_off,
-                            .plant = plants[i].is_planted ? plants[i].name : NULL,
-                            .is_lying = plants[i].is_lying,
-                            .has_upstreams = plants[i].has_upstreams,
-                            .stops_at_failure = true};
-        if (only != NULL ? strcmp(only, plants[i].name) != 0 : plants[i].shown != BY_SEEDS)
+    for (size_t i = 0; i < INJECTED_BUG_COUNT; i++) {
+        struct hunt hunt = {
+            .first = 1,
+            .count = seeds,
+            .seconds = seconds,
+            .jobs = jobs,
+            .workarounds_off = injected_bugs[i].workarounds_off,
+            .injected_bug = injected_bugs[i].is_in_product ? injected_bugs[i].name : NULL,
+            .is_lying = injected_bugs[i].is_lying,
+            .has_upstreams = injected_bugs[i].has_upstreams,
+            .stops_at_failure = true};
+        if (only != NULL ? strcmp(only, injected_bugs[i].name) != 0
+                         : injected_bugs[i].shown != BY_SEEDS)
             continue;
         ++*ret_run;
         hunt_seeds(&hunt);
         if (hunt.failed > 0 && !passes_without(&hunt)) {
             printf("not ok planted bug %s: seed %llu fails without it as well\n",
-                   plants[i].name, (unsigned long long)hunt.failed_seed);
+                   injected_bugs[i].name, (unsigned long long)hunt.failed_seed);
             missed++;
         } else if (hunt.failed > 0) {
-            printf("ok planted bug %s: found by seed %llu\n", plants[i].name,
+            printf("ok planted bug %s: found by seed %llu\n", injected_bugs[i].name,
                    (unsigned long long)hunt.failed_seed);
         } else {
-            printf("not ok planted bug %s: not found in %llu seeds\n", plants[i].name,
-                   (unsigned long long)seeds);
+            printf("not ok planted bug %s: not found in %llu seeds\n",
+                   injected_bugs[i].name, (unsigned long long)seeds);
             missed++;
         }
         fflush(stdout);

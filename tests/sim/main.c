@@ -12,9 +12,9 @@
 
 struct wishes {
     struct hunt hunt;
-    uint64_t minutes, plant_seeds, upstream_seeds;
-    bool has_seed, is_verbose, with_plants, is_printed, is_shrunk;
-    const char *file, *schedules, *plant, *only;
+    uint64_t minutes, injected_bug_seeds, upstream_seeds;
+    bool has_seed, is_verbose, with_injected_bugs, is_printed, is_shrunk;
+    const char *file, *schedules, *injected_bug, *only;
 };
 
 static const char usage[] =
@@ -42,7 +42,7 @@ static bool parse_flag(struct wishes *wishes, const char *option)
     if (strcmp(option, "--verbose") == 0)
         wishes->is_verbose = true;
     else if (strcmp(option, "--plants") == 0)
-        wishes->with_plants = true;
+        wishes->with_injected_bugs = true;
     else if (strcmp(option, "--print") == 0)
         wishes->is_printed = true;
     else if (strcmp(option, "--upstreams") == 0)
@@ -71,7 +71,7 @@ static bool parse_value(struct wishes *wishes, const char *option, const char *v
     else if (strcmp(option, "--guards-off") == 0)
         wishes->hunt.workarounds_off = (unsigned)number(value);
     else if (strcmp(option, "--plant-seeds") == 0)
-        wishes->plant_seeds = number(value);
+        wishes->injected_bug_seeds = number(value);
     else if (strcmp(option, "--upstream-seeds") == 0)
         wishes->upstream_seeds = number(value);
     else if (value == NULL)
@@ -81,9 +81,9 @@ static bool parse_value(struct wishes *wishes, const char *option, const char *v
     else if (strcmp(option, "--schedules") == 0)
         wishes->schedules = value;
     else if (strcmp(option, "--plant") == 0)
-        wishes->plant = value;
+        wishes->injected_bug = value;
     else if (strcmp(option, "--plants-only") == 0)
-        wishes->only = value, wishes->with_plants = true;
+        wishes->only = value, wishes->with_injected_bugs = true;
     else if (strcmp(option, "--save") == 0)
         wishes->hunt.save_dir = value;
     else
@@ -106,8 +106,9 @@ static int run_one(const struct wishes *wishes)
         return 2;
     }
     schedule.workarounds_off = wishes->hunt.workarounds_off;
-    if (wishes->plant != NULL && !plant_apply(wishes->plant, &schedule)) {
-        fprintf(stderr, "sim: there is no planted bug '%s'\n", wishes->plant);
+    if (wishes->injected_bug != NULL &&
+        !injected_bug_apply(wishes->injected_bug, &schedule)) {
+        fprintf(stderr, "sim: there is no planted bug '%s'\n", wishes->injected_bug);
         return 2;
     }
     if (wishes->is_shrunk)
@@ -156,11 +157,11 @@ static int run_all(struct wishes *wishes)
         hunt_seeds(hunt);
     if (wishes->only == NULL && wishes->upstream_seeds > 0)
         hunt_upstreams(wishes, hunt);
-    if (wishes->with_plants && wishes->schedules != NULL && wishes->only == NULL)
-        missed = plants_unshown();
-    if (wishes->with_plants)
-        missed += hunt_plants(wishes->plant_seeds, hunt->seconds, hunt->jobs, wishes->only,
-                              &planted);
+    if (wishes->with_injected_bugs && wishes->schedules != NULL && wishes->only == NULL)
+        missed = injected_bugs_unshown();
+    if (wishes->with_injected_bugs)
+        missed += hunt_injected_bugs(wishes->injected_bug_seeds, hunt->seconds, hunt->jobs,
+                                     wishes->only, &planted);
     hunt_print_counts(&hunt->counts);
     printf("SIM seeds %llu simulated-hours %.2f violations %llu\n",
            (unsigned long long)hunt->run,
@@ -180,7 +181,7 @@ int main(int argc, char **argv)
                  .count = 500,
                  .seconds = 60,
                  .jobs = (unsigned)sysconf(_SC_NPROCESSORS_ONLN)},
-        .plant_seeds = 1000,
+        .injected_bug_seeds = 1000,
     };
 
     for (int i = 1; i < argc; i++) {

@@ -167,7 +167,7 @@ static bool changes_members(uint32_t number)
 }
 
 static enum result on_apply(void *owner, struct txn *txn, uint64_t index,
-                            struct slice entry, struct store_answer *answer)
+                            struct slice entry, struct store_apply_result *answer)
 {
     struct sim_node *node = owner;
     struct command_header header;

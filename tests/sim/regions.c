@@ -95,7 +95,7 @@ static void look(struct health_node *health, const struct regions *regions,
             continue;
         named[ret_act->observation_count] = (struct reachability_region){
             .name = health_region_name(i), .is_failing = is_failing(node->sim, regions, i)};
-        ret_act->sights[ret_act->observation_count++] = (struct region_observation){
+        ret_act->observations[ret_act->observation_count++] = (struct region_observation){
             .name = health_region_name(i), .may_fail_back = true, .load = 1, .capacity = 3};
     }
     if (health->reachability_term != node->view.term)
@@ -104,7 +104,7 @@ static void look(struct health_node *health, const struct regions *regions,
     reachability_look(&health->reachability, sites, site_count, named,
                       ret_act->observation_count, now_ms);
     for (uint32_t i = 0; i < ret_act->observation_count; i++)
-        reachability_tell(&health->reachability, &ret_act->sights[i], now_ms);
+        reachability_fill(&health->reachability, &ret_act->observations[i], now_ms);
 }
 
 /* ---- what must hold ---- */
@@ -123,16 +123,17 @@ static void check_served(struct sim_node *node, const struct regions *regions,
     bool may_be_restarting = false;
 
     for (uint32_t i = 0; i < act->observation_count; i++) {
-        bool is_active = regions_phase(regions, act->sights[i].name) == REGION_ACTIVE;
+        bool is_active = regions_phase(regions, act->observations[i].name) == REGION_ACTIVE;
         active += is_active;
-        serving_well += is_active && act->sights[i].is_well;
+        serving_well += is_active && act->observations[i].is_well;
         may_be_restarting |=
-            is_active &&
-            act->sights[i].absent_ms + act->sights[i].failing_ms < rules.evacuate_after_ms;
+            is_active && act->observations[i].absent_ms + act->observations[i].failing_ms <
+                             rules.evacuate_after_ms;
     }
     for (uint32_t i = 0; i < act->observation_count; i++) {
-        const struct region *region = regions_find(regions, act->sights[i].name);
-        well += act->sights[i].is_well && !(may_be_restarting && is_ordered_out(region));
+        const struct region *region = regions_find(regions, act->observations[i].name);
+        well +=
+            act->observations[i].is_well && !(may_be_restarting && is_ordered_out(region));
     }
     if (act->observation_count == 0)
         return; /* it has not read yet who there is */
@@ -227,7 +228,7 @@ void regions_turn(struct health_node *health)
         return;
     look(health, &regions, &act);
     next = regions;
-    if (!regions_decide(&next, &act.rules, act.sights, act.observation_count,
+    if (!regions_decide(&next, &act.rules, act.observations, act.observation_count,
                         node->view.log_ms)) {
         check_served(node, &regions, &act);
         if (!order(node->sim, &regions, &act))

@@ -34,12 +34,12 @@ bool routes_admit(struct health_node *health, int service, uint64_t client)
     return false;
 }
 
-void routes_hear(struct health_node *health, int service, struct observer_news *news)
+void routes_hear(struct health_node *health, int service, struct observer_outcomes *news)
 {
     const int route = route_of(news->client);
     struct health_tag *tag = &health->route_tags[route];
     const struct observer_time time = health_time(health->node);
-    struct observer_news of_route = *news;
+    struct observer_outcomes of_route = *news;
     const uint64_t trial = tag->probe.number;
 
     if (service != 0)

@@ -206,7 +206,7 @@ static bool line_read(struct schedule *schedule, const char *line, struct schedu
         add(schedule, &fault);
         return true;
     }
-    if (sscanf(line, "plant %63s", aim->plant) == 1 ||
+    if (sscanf(line, "plant %63s", aim->injected_bug) == 1 ||
         sscanf(line, "beside %63s", aim->beside) == 1)
         return true;
     if (sscanf(line, "%31s %llu", word, &value) != 2)

@@ -87,9 +87,9 @@ struct schedule {
     unsigned services; /* 0: no upstreams */
     bool is_fifo, gathers;
     unsigned workarounds_off;
-    const char *plant;    /* base/injected_bug.h; borrowed, or NULL */
-    bool is_lying;        /* every disk ignores syncs */
-    struct fault *faults; /* owned, by time */
+    const char *injected_bug; /* base/injected_bug.h; borrowed, or NULL */
+    bool is_lying;            /* every disk ignores syncs */
+    struct fault *faults;     /* owned, by time */
     size_t count;
 };
 
@@ -97,7 +97,7 @@ struct schedule {
  * seeds starting at its own; without it, that seed must pass. A bug that shows only
  * together with another injected bug is compared with that one alone. */
 struct schedule_aim {
-    char plant[64], beside[64]; /* "": none */
+    char injected_bug[64], beside[64]; /* "": none */
     unsigned tries;
 };
 

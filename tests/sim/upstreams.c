@@ -291,7 +291,7 @@ static void call_once(struct health_node *health, int service, uint64_t client)
         probe_goes(health, HEALTH_WAY, &call, is_good, hangs);
     if (may_take(&health->tags[call.name], client, time.now_ms))
         probe_goes(health, call.name, &call, is_good, hangs);
-    struct observer_news news = {
+    struct observer_outcomes news = {
         .name = health_name(call.name),
         .good = is_good,
         .bad = !is_good,

@@ -46,7 +46,8 @@ uint64_t way_asked(const struct health_node *health)
 
     for (int i = 0; i < HEALTH_SERVICES; i++) {
         const int name = i * (1 + HEALTH_ENDPOINTS);
-        if (health->exists[i] && observer_is_on_way(health->observer, health_name(name)) &&
+        if (health->exists[i] &&
+            observer_egress_may_probe(health->observer, health_name(name)) &&
             health->tags[name].asked_ms > asked_ms)
             asked_ms = health->tags[name].asked_ms;
     }
@@ -63,7 +64,7 @@ int way_choose(struct health_node *health)
         const int service = (first + i) % HEALTH_SERVICES;
         const int name = service * (1 + HEALTH_ENDPOINTS);
         if (!health->exists[service] ||
-            !observer_is_on_way(health->observer, health_name(name)))
+            !observer_egress_may_probe(health->observer, health_name(name)))
             continue;
         if (chosen < 0 || health->tags[name].asked_ms > asked_ms) {
             chosen = service;
@@ -85,7 +86,7 @@ static bool has_endpoint(const struct sim *sim, int name, int region)
     return true;
 }
 
-void way_said(struct health_node *health, int name, const struct observer_word *word)
+void way_said(struct health_node *health, int name, const struct observer_decision *word)
 {
     struct sim *sim = health->node->sim;
     const int slot = health->node->slot;

@@ -184,8 +184,8 @@ static struct sim *sim_new(const struct schedule *schedule, bool is_loud)
     sim->victims = calloc(schedule->count + 1, sizeof *sim->victims);
     if (sim->active == NULL || sim->victims == NULL)
         abort();
-    if (schedule->plant != NULL)
-        setenv("GW_PLANT", schedule->plant, 1);
+    if (schedule->injected_bug != NULL)
+        setenv("GW_PLANT", schedule->injected_bug, 1);
     else
         unsetenv("GW_PLANT");
     rng_init(&sim->rng, schedule->seed);

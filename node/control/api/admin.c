@@ -17,9 +17,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define REQUESTS_MAX      512
-#define SUBJECT_MAX       4096
-#define STRANGER_BODY_MAX (16u << 10)
+#define REQUESTS_MAX             512
+#define SUBJECT_MAX              4096
+#define UNAUTHENTICATED_BODY_MAX (16u << 10)
 
 static bool path_matches(const struct request *request, const char *path)
 {
@@ -42,15 +42,15 @@ static bool is_allowed(struct request *request, enum least least)
 {
     const enum least has = (enum least)(request->rights.role + LEAST_VIEWER);
 
-    if (least != LEAST_NOBODY && has >= least)
+    if (least != LEAST_NONE && has >= least)
         return true;
     request->control->requests_refused++;
     request_fail(request, GW_FORBIDDEN,
                  "%.*s %.*s requires the role %s, but your role is %s",
                  SLICE_ARG(request->method), SLICE_ARG(request->path),
-                 least == LEAST_NOBODY ? "(none is allowed)"
-                                       : admin_role_word((enum admin_role)(least - 1)),
-                 admin_role_word(request->rights.role));
+                 least == LEAST_NONE ? "(none is allowed)"
+                                     : admin_role_name((enum admin_role)(least - 1)),
+                 admin_role_name(request->rights.role));
     return false;
 }
 
@@ -60,7 +60,7 @@ static bool is_query_valid(struct request *request)
     const struct query_rules rules = admin_route_query_rules(request->route);
     struct error err = ERROR_NONE;
     struct diagnostics warnings;
-    struct emit emit;
+    struct json_writer writer;
 
     if (request->query.size == 0)
         return true;
@@ -68,8 +68,8 @@ static bool is_query_valid(struct request *request)
     const enum result result = query_check(&rules, request->query, &warnings, &err);
     /* The node that the client called adds the warnings, whatever the leader's version. */
     if (warnings.count != 0 && request->forwarded == NULL) {
-        emit_init(&emit, &request->out, false);
-        diagnostics_emit(&warnings, &emit, true);
+        json_writer_init(&writer, &request->out, false);
+        diagnostics_emit(&warnings, &writer, true);
         if (!request->out.failed)
             request->query_warnings =
                 arena_copy(&request->arena, buffer_slice(&request->out));
@@ -110,7 +110,8 @@ static void dispatch(struct request *request)
                      SLICE_ARG(request->path));
 }
 
-static void refuse(struct http_call *call, enum result code, const char *sentence)
+static void refuse(struct http_server_request *request, enum result code,
+                   const char *sentence)
 {
     struct buffer body;
     struct error err;
@@ -125,21 +126,22 @@ static void refuse(struct http_call *call, enum result code, const char *sentenc
     error_set(&err, code, "%s", sentence);
     buffer_init(&body, 4096);
     unsigned status = problem_write(&body, &err, NULL);
-    http_server_reply(call, status, fields, count, buffer_slice(&body));
+    http_server_reply(request, status, fields, count, buffer_slice(&body));
     buffer_deinit(&body);
 }
 
 /* Authenticates the client and finds its rights. With `guesses`, an address that has
  * sent too many wrong tokens is rejected, whatever it sends. */
-static enum result authenticate(const struct control *control, const struct http_call *call,
+static enum result authenticate(const struct control *control,
+                                const struct http_server_request *request,
                                 struct login_throttle *login_throttle,
                                 struct rbac *ret_rights, struct error *err)
 {
-    struct admin_client admin_client = {.is_local = call->transport == STREAM_UNIX,
-                                        .identity = call->identity,
-                                        .address =
-                                            call->peer.size == 0 ? NULL : &call->peer};
-    struct slice header = http_call_field(call, SLICE("authorization"));
+    struct admin_client admin_client = {
+        .is_local = request->transport == STREAM_UNIX,
+        .identity = request->identity,
+        .address = request->peer.size == 0 ? NULL : &request->peer};
+    struct slice header = http_server_request_field(request, SLICE("authorization"));
     const struct catalog *catalog =
         control->visible == NULL ? NULL : &control->visible->catalog;
     const uint64_t now_ms = control_now_ms(control);
@@ -155,7 +157,7 @@ static enum result authenticate(const struct control *control, const struct http
             err, GW_LIMIT,
             "too many wrong tokens came from this address: try again in a moment");
     buffer_init(&subject, SUBJECT_MAX);
-    if (http_call_subject(call, &subject))
+    if (http_server_request_subject(request, &subject))
         admin_client.subject = buffer_slice(&subject);
     enum result result = rbac_find(catalog, &admin_client, time_wall_ms(), ret_rights, err);
     if (login_throttle != NULL && result == GW_UNAUTHORISED &&
@@ -165,30 +167,32 @@ static enum result authenticate(const struct control *control, const struct http
     return result;
 }
 
-static bool is_still_authorized(const struct control *control, const struct http_call *call)
+static bool is_still_authorized(const struct control *control,
+                                const struct http_server_request *request)
 {
     struct error err = ERROR_NONE;
     struct rbac rights;
 
-    return !call->is_gone && (authenticate(control, call, NULL, &rights, &err) == GW_OK ||
-                              dashboard_rights(control, call, &rights));
+    return !request->is_gone &&
+           (authenticate(control, request, NULL, &rights, &err) == GW_OK ||
+            dashboard_rights(control, request, &rights));
 }
 
-/* An unauthenticated client may only send a login, of at most STRANGER_BODY_MAX bytes,
- * and such a small body needs no check. A larger limit reveals that a token is valid,
- * so the check counts as a login attempt. */
-static size_t body_limit_of(const struct http_call *call, void *owner)
+/* An unauthenticated client may only send a login, of at most UNAUTHENTICATED_BODY_MAX
+ * bytes, and such a small body needs no check. A larger limit reveals that a token is
+ * valid, so the check counts as a login attempt. */
+static size_t body_limit_of(const struct http_server_request *request, void *owner)
 {
     struct control *control = owner;
     struct error err = ERROR_NONE;
     struct rbac rights;
 
-    return authenticate(control, call, &control->login_throttle, &rights, &err) == GW_OK
+    return authenticate(control, request, &control->login_throttle, &rights, &err) == GW_OK
                ? CONTROL_BODY_MAX
-               : STRANGER_BODY_MAX;
+               : UNAUTHENTICATED_BODY_MAX;
 }
 
-static void handle(struct http_call *call, void *owner)
+static void handle(struct http_server_request *call, void *owner)
 {
     struct control *control = owner;
     struct error err = ERROR_NONE;
@@ -218,7 +222,7 @@ static void handle(struct http_call *call, void *owner)
         refuse(call, GW_LIMIT, "too many requests are in progress: try again in a moment");
         return;
     }
-    struct request *request = request_from_call(control, call, &rights);
+    struct request *request = request_from_http(control, call, &rights);
     if (request == NULL)
         refuse(call, GW_NO_MEMORY, "accept the request");
     else
@@ -242,7 +246,7 @@ static enum result admin_open(struct control *control, struct error *err)
 {
     const struct http_server_config config = {.handler = handle,
                                               .owner = control,
-                                              .body_limit = STRANGER_BODY_MAX,
+                                              .body_limit = UNAUTHENTICATED_BODY_MAX,
                                               .body_limit_of = body_limit_of,
                                               .server_name = "quorumgate"};
     struct tls_context *tls = NULL;

@@ -28,109 +28,110 @@ static const char problem_response[] =
     "\"content\":{\"application/problem+json\":"
     "{\"schema\":{\"$ref\":\"#/components/schemas/Problem\"}}}}}";
 
-static void emit_parameter(struct emit *emit, const struct query_parameter *parameter,
-                           const char *location)
+static void emit_parameter(struct json_writer *writer,
+                           const struct query_parameter *parameter, const char *location)
 {
     static const char *const types[] = {
         [QUERY_TEXT] = "string", [QUERY_NUMBER] = "integer", [QUERY_FLAG] = "boolean"};
 
-    emit_object(emit);
-    openapi_emit_string(emit, "name", parameter->name);
-    openapi_emit_string(emit, "in", location);
-    openapi_emit_flag(emit, "required", strcmp(location, "path") == 0);
-    openapi_emit_string(emit, "description", parameter->help);
-    emit_key(emit, "schema");
-    emit_object(emit);
-    openapi_emit_string(emit, "type", types[parameter->type]);
-    openapi_emit_enum(emit, parameter->values);
-    emit_object_end(emit);
-    emit_object_end(emit);
+    json_write_object(writer);
+    openapi_emit_string(writer, "name", parameter->name);
+    openapi_emit_string(writer, "in", location);
+    openapi_emit_flag(writer, "required", strcmp(location, "path") == 0);
+    openapi_emit_string(writer, "description", parameter->help);
+    json_write_key(writer, "schema");
+    json_write_object(writer);
+    openapi_emit_string(writer, "type", types[parameter->type]);
+    openapi_emit_enum(writer, parameter->values);
+    json_write_object_end(writer);
+    json_write_object_end(writer);
 }
 
-static void emit_content(struct emit *emit, const struct api_type *type)
+static void emit_content(struct json_writer *writer, const struct api_type *type)
 {
-    emit_key(emit, "content");
-    emit_object(emit);
-    emit_key(emit, type->media_type != NULL ? type->media_type : "application/json");
-    emit_object(emit);
-    emit_key(emit, "schema");
-    openapi_emit_body_schema(emit, type);
-    emit_object_end(emit);
-    emit_object_end(emit);
+    json_write_key(writer, "content");
+    json_write_object(writer);
+    json_write_key(writer,
+                   type->media_type != NULL ? type->media_type : "application/json");
+    json_write_object(writer);
+    json_write_key(writer, "schema");
+    openapi_emit_body_schema(writer, type);
+    json_write_object_end(writer);
+    json_write_object_end(writer);
 }
 
-static void emit_header(struct emit *emit, const char *name, const char *help)
+static void emit_header(struct json_writer *writer, const char *name, const char *help)
 {
-    emit_key(emit, name);
-    emit_object(emit);
-    openapi_emit_string(emit, "description", help);
-    emit_key(emit, "schema");
-    emit_raw(emit, SLICE("{\"type\":\"string\"}"));
-    emit_object_end(emit);
+    json_write_key(writer, name);
+    json_write_object(writer);
+    openapi_emit_string(writer, "description", help);
+    json_write_key(writer, "schema");
+    json_write_raw(writer, SLICE("{\"type\":\"string\"}"));
+    json_write_object_end(writer);
 }
 
-static void emit_response(struct emit *emit, const struct admin_route *route,
+static void emit_response(struct json_writer *writer, const struct admin_route *route,
                           const struct admin_response *response)
 {
     char status[12];
 
     snprintf(status, sizeof status, "%u", response->status);
-    emit_key(emit, status);
-    emit_object(emit);
-    openapi_emit_string(emit, "description", response->type->help);
-    emit_key(emit, "headers");
-    emit_object(emit);
+    json_write_key(writer, status);
+    json_write_object(writer);
+    openapi_emit_string(writer, "description", response->type->help);
+    json_write_key(writer, "headers");
+    json_write_object(writer);
     if (response->type != &api_event_stream)
-        emit_header(emit, "gw-revision", "The revision of the configuration.");
+        emit_header(writer, "gw-revision", "The revision of the configuration.");
     if (response->type == &api_resource || route->body == &api_resource ||
         route->body == &api_merge_patch)
-        emit_header(emit, "ETag", "The object's revision, for If-Match.");
+        emit_header(writer, "ETag", "The object's revision, for If-Match.");
     if (response->type == &api_apply_result)
-        emit_header(emit, "gw-laggards",
+        emit_header(writer, "gw-laggards",
                     "The nodes that did not serve the change in time.");
-    emit_object_end(emit);
-    emit_content(emit, response->type);
-    emit_object_end(emit);
+    json_write_object_end(writer);
+    emit_content(writer, response->type);
+    json_write_object_end(writer);
 }
 
-static void emit_operation(struct emit *emit, const struct admin_route *route)
+static void emit_operation(struct json_writer *writer, const struct admin_route *route)
 {
     char method[8] = "";
 
     for (size_t i = 0; route->method[i] != '\0' && i < sizeof method - 1; i++)
         method[i] = (char)tolower((unsigned char)route->method[i]);
-    emit_key(emit, method);
-    emit_object(emit);
-    openapi_emit_string(emit, "operationId", route->id);
-    openapi_emit_string(emit, "summary", route->summary);
-    openapi_emit_string(emit, "x-least-role", admin_route_role(route));
-    emit_key(emit, "parameters");
-    emit_array(emit);
+    json_write_key(writer, method);
+    json_write_object(writer);
+    openapi_emit_string(writer, "operationId", route->id);
+    openapi_emit_string(writer, "summary", route->summary);
+    openapi_emit_string(writer, "x-least-role", admin_route_role(route));
+    json_write_key(writer, "parameters");
+    json_write_array(writer);
     for (size_t i = 0; route->query != NULL && route->query[i] != NULL; i++)
-        emit_parameter(emit, route->query[i], "query");
+        emit_parameter(writer, route->query[i], "query");
     for (size_t i = 0; route->headers != NULL && route->headers[i] != NULL; i++)
-        emit_parameter(emit, route->headers[i], "header");
-    emit_array_end(emit);
+        emit_parameter(writer, route->headers[i], "header");
+    json_write_array_end(writer);
     if (route->body != NULL) {
-        emit_key(emit, "requestBody");
-        emit_object(emit);
-        openapi_emit_flag(emit, "required",
+        json_write_key(writer, "requestBody");
+        json_write_object(writer);
+        openapi_emit_flag(writer, "required",
                           route->body->form == NULL || !route->body->form->may_be_missing);
-        emit_content(emit, route->body);
-        emit_object_end(emit);
+        emit_content(writer, route->body);
+        json_write_object_end(writer);
     }
-    emit_key(emit, "responses");
-    emit_object(emit);
+    json_write_key(writer, "responses");
+    json_write_object(writer);
     for (size_t i = 0; i < ADMIN_RESPONSES_MAX && route->responses[i].type != NULL; i++)
-        emit_response(emit, route, &route->responses[i]);
-    emit_key(emit, "default");
-    emit_raw(emit, SLICE("{\"$ref\":\"#/components/responses/problem\"}"));
-    emit_object_end(emit);
-    emit_object_end(emit);
+        emit_response(writer, route, &route->responses[i]);
+    json_write_key(writer, "default");
+    json_write_raw(writer, SLICE("{\"$ref\":\"#/components/responses/problem\"}"));
+    json_write_object_end(writer);
+    json_write_object_end(writer);
 }
 
 /* Opens the path's object, and writes its parameters. */
-static void begin_path(struct emit *emit, const struct admin_route *route)
+static void begin_path(struct json_writer *writer, const struct admin_route *route)
 {
     static const struct query_parameter name = {"name"};
     const struct query_parameter *parameters[REQUEST_PATH_PARTS];
@@ -148,19 +149,19 @@ static void begin_path(struct emit *emit, const struct admin_route *route)
             buffer_printf(&key, "/%.*s", SLICE_ARG(part));
         }
     }
-    emit_key_slice(emit, buffer_slice(&key));
-    emit->buffer->failed |= key.failed;
+    json_write_key_slice(writer, buffer_slice(&key));
+    writer->buffer->failed |= key.failed;
     buffer_deinit(&key);
-    emit_object(emit);
-    emit_key(emit, "parameters");
-    emit_array(emit);
+    json_write_object(writer);
+    json_write_key(writer, "parameters");
+    json_write_array(writer);
     for (size_t i = 0; i < count; i++)
-        emit_parameter(emit, parameters[i], "path");
-    emit_array_end(emit);
+        emit_parameter(writer, parameters[i], "path");
+    json_write_array_end(writer);
 }
 
 /* Writes the path with all its methods, if `first` is the first route with that path. */
-static void emit_path(struct emit *emit, const struct admin_route *first)
+static void emit_path(struct json_writer *writer, const struct admin_route *first)
 {
     bool is_open = false;
 
@@ -168,41 +169,41 @@ static void emit_path(struct emit *emit, const struct admin_route *first)
         if (strcmp(route->path, first->path) != 0)
             continue;
         if (route == first)
-            begin_path(emit, route);
+            begin_path(writer, route);
         else if (!is_open)
             return;
         is_open = true;
-        emit_operation(emit, route);
+        emit_operation(writer, route);
     }
-    emit_object_end(emit);
+    json_write_object_end(writer);
 }
 
 static void openapi_get(struct request *request)
 {
-    struct emit emit;
+    struct json_writer writer;
 
-    emit_init(&emit, &request->out, false);
-    emit_object(&emit);
-    openapi_emit_string(&emit, "openapi", "3.0.3");
-    emit_key(&emit, "info");
-    emit_raw(&emit, slice_from_string(info));
-    emit_key(&emit, "security");
-    emit_raw(&emit, SLICE("[{\"token\":[]}]"));
-    emit_key(&emit, "paths");
-    emit_object(&emit);
+    json_writer_init(&writer, &request->out, false);
+    json_write_object(&writer);
+    openapi_emit_string(&writer, "openapi", "3.0.3");
+    json_write_key(&writer, "info");
+    json_write_raw(&writer, slice_from_string(info));
+    json_write_key(&writer, "security");
+    json_write_raw(&writer, SLICE("[{\"token\":[]}]"));
+    json_write_key(&writer, "paths");
+    json_write_object(&writer);
     admin_route_each (route)
-        emit_path(&emit, route);
-    emit_object_end(&emit);
-    emit_key(&emit, "components");
-    emit_object(&emit);
-    emit_key(&emit, "securitySchemes");
-    emit_raw(&emit, slice_from_string(security_schemes));
-    emit_key(&emit, "responses");
-    emit_raw(&emit, slice_from_string(problem_response));
-    emit_key(&emit, "schemas");
-    openapi_emit_schemas(&emit);
-    emit_object_end(&emit);
-    emit_object_end(&emit);
+        emit_path(&writer, route);
+    json_write_object_end(&writer);
+    json_write_key(&writer, "components");
+    json_write_object(&writer);
+    json_write_key(&writer, "securitySchemes");
+    json_write_raw(&writer, slice_from_string(security_schemes));
+    json_write_key(&writer, "responses");
+    json_write_raw(&writer, slice_from_string(problem_response));
+    json_write_key(&writer, "schemas");
+    openapi_emit_schemas(&writer);
+    json_write_object_end(&writer);
+    json_write_object_end(&writer);
     if (request->out.failed)
         request_fail(request, GW_NO_MEMORY, "write the OpenAPI document");
     else

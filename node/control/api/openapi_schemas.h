@@ -5,15 +5,15 @@
 #include "node/control/core/api_types.h"
 
 /* Writes the value of `components.schemas`: every type that a route refers to. */
-void openapi_emit_schemas(struct emit *emit);
+void openapi_emit_schemas(struct json_writer *writer);
 /* Writes the schema of a body: a reference to its component, or a string if it is not JSON.
  */
-void openapi_emit_body_schema(struct emit *emit, const struct api_type *type);
+void openapi_emit_body_schema(struct json_writer *writer, const struct api_type *type);
 /* Writes the keyword "enum" for words separated by spaces. Writes nothing for NULL. */
-void openapi_emit_enum(struct emit *emit, const char *words);
+void openapi_emit_enum(struct json_writer *writer, const char *words);
 /* Writes the key and the string. Writes nothing for NULL. */
-void openapi_emit_string(struct emit *emit, const char *key, const char *text);
+void openapi_emit_string(struct json_writer *writer, const char *key, const char *text);
 /* Writes the key with the value true if `is_true`. */
-void openapi_emit_flag(struct emit *emit, const char *key, bool is_true);
+void openapi_emit_flag(struct json_writer *writer, const char *key, bool is_true);
 
 #endif

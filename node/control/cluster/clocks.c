@@ -27,7 +27,7 @@
 
 /* The clocks of this node and its reachable peers, relative to this node's, in order. */
 struct readings {
-    int64_t shifts_ms[MEMBER_PEERS + 1];
+    int64_t shifts_ms[PEER_MAX + 1];
     unsigned count;
     int64_t median_ms;
 };
@@ -99,7 +99,7 @@ static bool is_outlier(const struct readings *readings, unsigned i)
 static void clocks_observe(struct control *control)
 {
     const struct member_view *view = control->view;
-    struct peer_clock next[MEMBER_PEERS];
+    struct peer_clock next[PEER_MAX];
     struct readings readings;
     unsigned count = 0, slowest = 0;
 
@@ -107,9 +107,9 @@ static void clocks_observe(struct control *control)
         const uint64_t id = view->peers[i].id;
         const struct peer_clock *known = find_clock(clocks_state(control), id);
         uint64_t reported_ms;
-        struct wire wire;
-        if (!peer_status_find(control, id, SLICE("clock"), &wire) ||
-            !wire_read_u64(&wire, &reported_ms) || reported_ms > WALL_MAX_MS)
+        struct unpack_reader reader;
+        if (!peer_status_find(control, id, SLICE("clock"), &reader) ||
+            !unpack_read_u64(&reader, &reported_ms) || reported_ms > WALL_MAX_MS)
             continue;
         /* The status from before an outage stays in the view until a new one arrives. */
         if (!view->peers[i].connected)
@@ -130,7 +130,7 @@ static void clocks_observe(struct control *control)
 bool clocks_are_measured(const struct control *control)
 {
     const struct member_view *view = control->view;
-    struct wire wire;
+    struct unpack_reader reader;
 
     for (unsigned i = 0; view != NULL && i < view->peer_count; i++) {
         const struct member_peer *peer = &view->peers[i];
@@ -138,7 +138,7 @@ bool clocks_are_measured(const struct control *control)
             continue;
         /* An older version sends a status without its time. */
         if (peer->status.size == 0 ||
-            peer_status_find(control, peer->id, SLICE("clock"), &wire))
+            peer_status_find(control, peer->id, SLICE("clock"), &reader))
             return false;
     }
     return true;

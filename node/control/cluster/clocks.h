@@ -20,10 +20,9 @@ struct peer_clock {
 };
 
 struct clocks {
-    struct peer_clock peers[MEMBER_PEERS];
+    struct peer_clock peers[PEER_MAX];
     unsigned count;
-    uint64_t
-        stale_ms[MEMBER_PEERS]; /* by index in the view: reported before a link closed */
+    uint64_t stale_ms[PEER_MAX]; /* by index in the view: reported before a link closed */
     _Atomic int64_t signing_shift_ms; /* see clocks_signing_ms() */
 };
 

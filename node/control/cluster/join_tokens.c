@@ -20,11 +20,12 @@
 #define TTL_MAX_MS (30ull * 24 * 3600 * 1000)
 #define USES_MAX   1000
 
-static const struct form token_form = {
-    .fields = {{"role", FORM_TEXT, "The new member's role (default: auto).",
+static const struct body_fields token_form = {
+    .fields = {{"role", BODY_FIELD_TEXT, "The new member's role (default: auto).",
                 .values = MEMBER_ROLE_NAMES},
-               {"ttl", FORM_TEXT, "How long the token is valid (default: 1h)."},
-               {"uses", FORM_TEXT | FORM_NUMBER, "How many nodes may join (default: 1)."}},
+               {"ttl", BODY_FIELD_TEXT, "How long the token is valid (default: 1h)."},
+               {"uses", BODY_FIELD_TEXT | BODY_FIELD_NUMBER,
+                "How many nodes may join (default: 1)."}},
     .refusal = GW_INVALID,
     .may_be_missing = true};
 
@@ -37,7 +38,7 @@ struct creating {
 static void respond(struct request *request, const struct creating *creating)
 {
     struct buffer text;
-    struct emit emit;
+    struct json_writer writer;
     char expires[TIME_TEXT_SIZE];
     struct error err = ERROR_NONE;
 
@@ -46,15 +47,15 @@ static void respond(struct request *request, const struct creating *creating)
         request_fail_error(request, &err);
     } else {
         time_format(creating->expires_ms, expires);
-        emit_init(&emit, &request->out, false);
-        emit_object(&emit);
-        emit_key(&emit, "id");
-        emit_cstring(&emit, creating->token.id);
-        emit_key(&emit, "token");
-        emit_string(&emit, buffer_slice(&text));
-        emit_key(&emit, "expires");
-        emit_cstring(&emit, expires);
-        emit_object_end(&emit);
+        json_writer_init(&writer, &request->out, false);
+        json_write_object(&writer);
+        json_write_key(&writer, "id");
+        json_write_cstring(&writer, creating->token.id);
+        json_write_key(&writer, "token");
+        json_write_string(&writer, buffer_slice(&text));
+        json_write_key(&writer, "expires");
+        json_write_cstring(&writer, expires);
+        json_write_object_end(&writer);
         request_reply(request, 201, buffer_slice(&request->out));
     }
     buffer_deinit(&text);
@@ -194,7 +195,7 @@ static void tokens_create(struct request *request)
 
 static bool emit_token(void *owner, struct slice key, const struct record *record)
 {
-    struct emit *emit = owner;
+    struct json_writer *writer = owner;
     struct token_record token;
     char expires[TIME_TEXT_SIZE];
 
@@ -202,37 +203,37 @@ static bool emit_token(void *owner, struct slice key, const struct record *recor
     if (!token_record_unpack(record->value, &token))
         return true;
     time_format(token.expires_ms, expires);
-    emit_object(emit);
-    emit_key(emit, "id");
-    emit_string(emit, token.id);
-    emit_key(emit, "role");
-    emit_string(emit, token.role);
-    emit_key(emit, "expires");
-    emit_cstring(emit, expires);
-    emit_key(emit, "usesLeft");
-    emit_u64(emit, token.uses_left);
-    emit_key(emit, "revoked");
-    emit_bool(emit, token.revoked);
-    emit_object_end(emit);
+    json_write_object(writer);
+    json_write_key(writer, "id");
+    json_write_string(writer, token.id);
+    json_write_key(writer, "role");
+    json_write_string(writer, token.role);
+    json_write_key(writer, "expires");
+    json_write_cstring(writer, expires);
+    json_write_key(writer, "usesLeft");
+    json_write_u64(writer, token.uses_left);
+    json_write_key(writer, "revoked");
+    json_write_bool(writer, token.revoked);
+    json_write_object_end(writer);
     return true;
 }
 
 static void list(struct request *request)
 {
     struct txn *txn;
-    struct emit emit;
+    struct json_writer writer;
 
     enum result result = env_begin_read(request->control->env, &txn);
     if (result != GW_OK) {
         request_fail(request, result, "read the tokens: %s", result_text(result));
         return;
     }
-    request_begin(request, &emit, request->control->visible->catalog.revision);
-    emit_key(&emit, "items");
-    emit_array(&emit);
-    record_walk(txn, TOKEN_PREFIX, emit_token, &emit);
-    emit_array_end(&emit);
-    emit_object_end(&emit);
+    request_begin(request, &writer, request->control->visible->catalog.revision);
+    json_write_key(&writer, "items");
+    json_write_array(&writer);
+    record_walk(txn, TOKEN_PREFIX, emit_token, &writer);
+    json_write_array_end(&writer);
+    json_write_object_end(&writer);
     txn_abort(txn);
     request_reply(request, 200, buffer_slice(&request->out));
 }

@@ -45,9 +45,10 @@ static void member_problems_pack(struct control *control, struct buffer *status)
 static bool read_number(const struct control *control, uint64_t id, struct slice key,
                         uint64_t *ret_number)
 {
-    struct wire wire;
+    struct unpack_reader reader;
 
-    return peer_status_find(control, id, key, &wire) && wire_read_u64(&wire, ret_number);
+    return peer_status_find(control, id, key, &reader) &&
+           unpack_read_u64(&reader, ret_number);
 }
 
 static struct position position_of(const struct control *control, uint64_t id)
@@ -107,18 +108,18 @@ static void find_clones(const struct control *control, struct member_problems *d
     for (unsigned i = 0; i < view->peer_count; i++) {
         const struct member_peer *peer = &view->peers[i];
         struct slice address;
-        struct wire wire;
+        struct unpack_reader reader;
         size_t count;
         uint64_t id;
 
         if (peer->is_cloned)
             note_clone(diagnostics, peer->id, slice_from_string(peer->clone_address));
         if (!peer->connected ||
-            !peer_status_find(control, peer->id, SLICE("clones"), &wire) ||
-            !wire_read_map(&wire, &count))
+            !peer_status_find(control, peer->id, SLICE("clones"), &reader) ||
+            !unpack_read_map(&reader, &count))
             continue;
-        while (count-- > 0 && wire_read_u64(&wire, &id) &&
-               wire_read_string(&wire, &address))
+        while (count-- > 0 && unpack_read_u64(&reader, &id) &&
+               unpack_read_string(&reader, &address))
             note_clone(diagnostics, id, address);
     }
 }
@@ -266,7 +267,7 @@ static const char *member_problems_unready(const struct control *control)
 }
 
 /* The clone of a cluster's only voter elects itself and could commit on its own. */
-static bool member_problems_refuses(struct control *control, struct member_call *call)
+static bool member_problems_refuses(struct control *control, struct member_request *call)
 {
     const struct command_detail detail = {
         .text = SLICE("this process is a clone of a running node and accepts no changes; "

@@ -23,12 +23,12 @@ struct member_condition {
     uint64_t id;
     struct progress_watch log, applied;
     bool is_restored, is_cloned;
-    char clone_address[MEMBER_ADDRESS];
+    char clone_address[PEER_ADDRESS_SIZE];
     enum member_problem problem;
 };
 
 struct member_problems {
-    struct member_condition items[MEMBER_PEERS];
+    struct member_condition items[PEER_MAX];
     size_t count;
     bool serves_old_revision; /* this node, because of its problem */
     uint64_t restores_logged;

@@ -6,8 +6,9 @@
 #include "node/control/core/node_status.h"
 #include "node/control/core/request.h"
 
-#define SEEN_MS 3000 /* a peer seen this recently is reachable, even while it reconnects \
-                      */
+#define SEEN_MS                                                              \
+    3000 /* a peer seen this recently is reachable, even while it reconnects \
+          */
 
 static const struct member_peer *peer_of(const struct member_view *view, uint64_t id)
 {
@@ -27,24 +28,24 @@ static const struct replica_server *server_of(const struct member_view *view, ui
     return NULL;
 }
 
-static bool read_digest(struct wire *wire, struct member_line *line)
+static bool read_digest(struct unpack_reader *reader, struct member_line *line)
 {
     struct slice text;
 
-    if (!wire_read_string(wire, &text))
+    if (!unpack_read_string(reader, &text))
         return false;
     line->has_digest = slice_parse_hex(text, &line->digest);
     return true;
 }
 
-static bool read_hears(struct wire *wire, struct member_line *line)
+static bool read_hears(struct unpack_reader *reader, struct member_line *line)
 {
     size_t count;
 
-    if (!wire_read_array(wire, &count) || count > MEMBER_PEERS)
+    if (!unpack_read_array(reader, &count) || count > PEER_MAX)
         return false;
     for (size_t i = 0; i < count; i++) {
-        if (!wire_read_u64(wire, &line->hears[i]))
+        if (!unpack_read_u64(reader, &line->reachable_peers[i]))
             return false;
     }
     line->hears_count = (unsigned)count;
@@ -54,51 +55,51 @@ static bool read_hears(struct wire *wire, struct member_line *line)
 /* Reads the numbers in a peer's status message. Unknown keys are skipped. */
 static bool read_status(struct slice blob, struct member_line *line)
 {
-    struct wire wire;
+    struct unpack_reader reader;
     size_t count;
     uint64_t weight;
 
-    wire_init(&wire, blob);
-    if (blob.size == 0 || !wire_read_map(&wire, &count))
+    unpack_reader_init(&reader, blob);
+    if (blob.size == 0 || !unpack_read_map(&reader, &count))
         return false;
     for (size_t i = 0; i < count; i++) {
         struct slice key;
         bool ok;
-        if (!wire_read_string(&wire, &key))
+        if (!unpack_read_string(&reader, &key))
             return false;
         if (slice_equal(key, SLICE("served")))
-            ok = wire_read_u64(&wire, &line->served);
+            ok = unpack_read_u64(&reader, &line->served);
         else if (slice_equal(key, SLICE("visible")))
-            ok = wire_read_u64(&wire, &line->visible);
+            ok = unpack_read_u64(&reader, &line->visible);
         else if (slice_equal(key, SLICE("halted")))
-            ok = wire_read_bool(&wire, &line->is_halted);
+            ok = unpack_read_bool(&reader, &line->is_halted);
         else if (slice_equal(key, SLICE("digest")))
-            ok = read_digest(&wire, line);
+            ok = read_digest(&reader, line);
         else if (slice_equal(key, SLICE("quarantined")))
-            ok = wire_read_bool(&wire, &line->is_quarantined);
+            ok = unpack_read_bool(&reader, &line->is_quarantined);
         else if (slice_equal(key, SLICE("low")))
-            ok = wire_read_bool(&wire, &line->is_low);
+            ok = unpack_read_bool(&reader, &line->is_low);
         else if (slice_equal(key, SLICE("resolver")))
-            ok = wire_read_u64(&wire, &line->resolver);
+            ok = unpack_read_u64(&reader, &line->resolver);
         else if (slice_equal(key, SLICE("answered")))
-            ok = wire_read_u64(&wire, &line->answered);
+            ok = unpack_read_u64(&reader, &line->responded);
         else if (slice_equal(key, SLICE("failed")))
-            ok = wire_read_u64(&wire, &line->failed);
+            ok = unpack_read_u64(&reader, &line->failed);
         else if (slice_equal(key, SLICE("probes")))
-            ok = wire_read_u64(&wire, &line->probes);
+            ok = unpack_read_u64(&reader, &line->probes);
         else if (slice_equal(key, SLICE("hears")))
-            ok = read_hears(&wire, line);
+            ok = read_hears(&reader, line);
         else if (slice_equal(key, SLICE("weight"))) {
-            ok = wire_read_u64(&wire, &weight);
+            ok = unpack_read_u64(&reader, &weight);
             line->load.is_ready = weight > 0;
         } else if (slice_equal(key, SLICE("busy")))
-            ok = line->load.has_busy = wire_read_u64(&wire, &line->load.busy);
+            ok = line->load.has_busy = unpack_read_u64(&reader, &line->load.busy);
         else if (slice_equal(key, SLICE("rate")))
-            ok = wire_read_u64(&wire, &line->load.rate);
+            ok = unpack_read_u64(&reader, &line->load.rate);
         else if (slice_equal(key, SLICE("capacity")))
-            ok = wire_read_u64(&wire, &line->load.capacity);
+            ok = unpack_read_u64(&reader, &line->load.capacity);
         else
-            ok = wire_skip(&wire, NULL);
+            ok = unpack_skip(&reader, NULL);
         if (!ok)
             return false;
     }
@@ -133,7 +134,7 @@ static void fill(const struct control *control, uint64_t id, const struct node_e
         line->is_low = control->is_disk_low;
         line->is_quarantined = control->divergence.is_quarantined;
         CONTROL_NOTIFY(describe_self, control, line);
-        node_status_count(control, &line->answered, &line->failed, &line->probes);
+        node_status_count(control, &line->responded, &line->failed, &line->probes);
     } else {
         const struct member_peer *peer = peer_of(view, id);
         uint64_t now_ms = control_now_ms(control);
@@ -152,7 +153,7 @@ static void fill(const struct control *control, uint64_t id, const struct node_e
 }
 
 /* Fills `ids` with the peers that this node reaches, and returns their number. */
-static unsigned members_heard(const struct control *control, uint64_t ids[MEMBER_PEERS])
+static unsigned members_heard(const struct control *control, uint64_t ids[PEER_MAX])
 {
     const struct member_view *view = control->view;
     uint64_t now_ms = control_now_ms(control);
@@ -179,7 +180,7 @@ void members_gather(const struct control *control, struct member_list *ret_list)
     /* Raft may know servers whose record is not visible here (yet, or any more). */
     for (unsigned i = 0; view != NULL && i < view->replica.server_count; i++) {
         uint64_t id = view->replica.servers[i].id;
-        if (nodes_by_id(&control->nodes, id) == NULL && list->count < MEMBER_PEERS)
+        if (nodes_by_id(&control->nodes, id) == NULL && list->count < PEER_MAX)
             fill(control, id, NULL, &list->lines[list->count++]);
     }
 
@@ -212,58 +213,58 @@ void members_gather(const struct control *control, struct member_list *ret_list)
                                                            : "ok";
 }
 
-void members_emit(struct emit *emit, const struct member_list *list)
+void members_emit(struct json_writer *writer, const struct member_list *list)
 {
-    emit_array(emit);
+    json_write_array(writer);
     for (size_t i = 0; i < list->count; i++) {
         const struct member_line *line = &list->lines[i];
         const struct node_entry *node = line->node;
-        emit_object(emit);
-        emit_key(emit, "id");
-        emit_u64_string(emit, line->id);
-        emit_key(emit, "name");
-        emit_cstring(emit, node == NULL ? "" : node->name);
-        emit_key(emit, "region");
-        emit_cstring(emit, node == NULL ? "" : node->region);
-        emit_key(emit, "zone");
-        emit_cstring(emit, node == NULL ? "" : node->zone);
-        emit_key(emit, "role");
-        emit_cstring(emit, line->role);
-        emit_key(emit, "state");
-        emit_cstring(emit, line->state);
+        json_write_object(writer);
+        json_write_key(writer, "id");
+        json_write_u64_string(writer, line->id);
+        json_write_key(writer, "name");
+        json_write_cstring(writer, node == NULL ? "" : node->name);
+        json_write_key(writer, "region");
+        json_write_cstring(writer, node == NULL ? "" : node->region);
+        json_write_key(writer, "zone");
+        json_write_cstring(writer, node == NULL ? "" : node->zone);
+        json_write_key(writer, "role");
+        json_write_cstring(writer, line->role);
+        json_write_key(writer, "state");
+        json_write_cstring(writer, line->state);
         if (line->problem != MEMBER_PROBLEM_NONE) {
-            emit_key(emit, "problem");
-            emit_cstring(emit, member_problem_name(line->problem));
+            json_write_key(writer, "problem");
+            json_write_cstring(writer, member_problem_name(line->problem));
         }
-        emit_key(emit, "revision");
+        json_write_key(writer, "revision");
         if (line->has_status)
-            emit_u64_string(emit, line->served);
+            json_write_u64_string(writer, line->served);
         else
-            emit_null(emit);
-        emit_key(emit, "lag");
+            json_write_null(writer);
+        json_write_key(writer, "lag");
         if (line->has_status)
-            emit_u64(emit, line->lag);
+            json_write_u64(writer, line->lag);
         else
-            emit_null(emit);
-        emit_key(emit, "lastSeenMs");
+            json_write_null(writer);
+        json_write_key(writer, "lastSeenMs");
         if (line->was_seen)
-            emit_u64(emit, line->seen_ms);
+            json_write_u64(writer, line->seen_ms);
         else
-            emit_null(emit);
-        emit_key(emit, "peer");
-        emit_cstring(emit, node == NULL ? "" : node->peer);
-        emit_key(emit, "admin");
-        emit_cstring(emit, node == NULL ? "" : node->admin);
-        emit_key(emit, "version");
-        emit_cstring(emit, node == NULL ? "" : node->version);
-        emit_object_end(emit);
+            json_write_null(writer);
+        json_write_key(writer, "peer");
+        json_write_cstring(writer, node == NULL ? "" : node->peer);
+        json_write_key(writer, "admin");
+        json_write_cstring(writer, node == NULL ? "" : node->admin);
+        json_write_key(writer, "version");
+        json_write_cstring(writer, node == NULL ? "" : node->version);
+        json_write_object_end(writer);
     }
-    emit_array_end(emit);
+    json_write_array_end(writer);
 }
 
 static void pack_status(struct control *control, struct buffer *status)
 {
-    uint64_t ids[MEMBER_PEERS];
+    uint64_t ids[PEER_MAX];
     const unsigned count = members_heard(control, ids);
 
     pack_text(status, SLICE("hears"));

@@ -8,7 +8,7 @@
 #include "node/steer/headroom.h"
 
 struct control;
-struct emit;
+struct json_writer;
 
 struct member_line {
     const struct node_entry *node; /* NULL if the member has no visible record */
@@ -27,17 +27,17 @@ struct member_line {
     /* From its last status message. */
     bool is_halted, is_low; /* its disk has failed, or is low on space */
     bool is_quarantined;
-    uint64_t resolver; /* enum resolver_word */
+    uint64_t resolver; /* enum resolver_availability */
     bool has_digest;
     uint64_t digest; /* of its state at `visible` */
-    struct headroom_word load;
-    uint64_t answered, failed, probes; /* since it started */
+    struct load_report load;
+    uint64_t responded, failed, probes; /* since it started */
     unsigned hears_count;
-    uint64_t hears[MEMBER_PEERS]; /* the IDs of the peers that it reaches */
+    uint64_t reachable_peers[PEER_MAX]; /* the IDs of the peers that it reaches */
 };
 
 struct member_list {
-    struct member_line lines[MEMBER_PEERS];
+    struct member_line lines[PEER_MAX];
     size_t count;
     unsigned voters, have, reachable; /* `have` counts the available voters */
     const char *health;               /* "ok", "degraded" or "no-quorum" */
@@ -46,7 +46,7 @@ struct member_list {
 /* The lines borrow the records in `control->nodes`. */
 void members_gather(const struct control *control, struct member_list *ret_list);
 /* Emits the list as an array. */
-void members_emit(struct emit *emit, const struct member_list *list);
+void members_emit(struct json_writer *writer, const struct member_list *list);
 
 /* The roles that an admin can give to a member. */
 #define MEMBER_ROLE_NAMES "auto voter standby witness"

@@ -20,13 +20,13 @@
 
 #include <stdio.h>
 
-static const struct form member_role_form = {
-    .fields = {{"role", FORM_TEXT, .is_required = true, .values = MEMBER_ROLE_NAMES}},
+static const struct body_fields member_role_form = {
+    .fields = {{"role", BODY_FIELD_TEXT, .is_required = true, .values = MEMBER_ROLE_NAMES}},
     .refusal = GW_INVALID};
 
-static const struct form transfer_form = {
-    .fields = {{"to", FORM_TEXT, "The node that should become the leader."},
-               {"from", FORM_TEXT, "The node that should give up the leadership."}},
+static const struct body_fields transfer_form = {
+    .fields = {{"to", BODY_FIELD_TEXT, "The node that should become the leader."},
+               {"from", BODY_FIELD_TEXT, "The node that should give up the leadership."}},
     .refusal = GW_MALFORMED,
     .may_be_missing = true};
 
@@ -136,53 +136,54 @@ static bool refuse_below_quorum(struct request *request, const struct member_lis
 
 /* ---- responses ---- */
 
-static void emit_common(struct emit *emit, bool is_done, bool changed, const char *why)
+static void emit_common(struct json_writer *writer, bool is_done, bool changed,
+                        const char *why)
 {
-    emit_key(emit, "done");
-    emit_bool(emit, is_done);
-    emit_key(emit, "changed");
-    emit_bool(emit, changed);
-    emit_key(emit, "why");
+    json_write_key(writer, "done");
+    json_write_bool(writer, is_done);
+    json_write_key(writer, "changed");
+    json_write_bool(writer, changed);
+    json_write_key(writer, "why");
     if (is_done || why[0] == '\0')
-        emit_null(emit);
+        json_write_null(writer);
     else
-        emit_cstring(emit, why);
+        json_write_cstring(writer, why);
 }
 
 static void write_response(struct request *request, const struct node_entry *node,
                            const char *wanted, const char *role, bool is_done, bool changed,
                            const char *why)
 {
-    struct emit emit;
+    struct json_writer writer;
 
     buffer_reset(&request->out);
-    emit_init(&emit, &request->out, false);
-    emit_object(&emit);
-    emit_key(&emit, "id");
-    emit_u64_string(&emit, node->id);
-    emit_key(&emit, "name");
-    emit_cstring(&emit, node->name);
-    emit_key(&emit, "wanted");
-    emit_cstring(&emit, wanted);
-    emit_key(&emit, "role");
-    emit_cstring(&emit, role);
-    emit_common(&emit, is_done, changed, why);
-    emit_object_end(&emit);
+    json_writer_init(&writer, &request->out, false);
+    json_write_object(&writer);
+    json_write_key(&writer, "id");
+    json_write_u64_string(&writer, node->id);
+    json_write_key(&writer, "name");
+    json_write_cstring(&writer, node->name);
+    json_write_key(&writer, "wanted");
+    json_write_cstring(&writer, wanted);
+    json_write_key(&writer, "role");
+    json_write_cstring(&writer, role);
+    emit_common(&writer, is_done, changed, why);
+    json_write_object_end(&writer);
 }
 
 static void write_transfer(struct request *request, bool is_done, const char *why)
 {
     const struct control *control = request->control;
     const struct node_entry *leader = nodes_by_id(&control->nodes, control_leader(control));
-    struct emit emit;
+    struct json_writer writer;
 
     buffer_reset(&request->out);
-    emit_init(&emit, &request->out, false);
-    emit_object(&emit);
-    emit_key(&emit, "leader");
-    emit_cstring(&emit, leader == NULL ? NULL : leader->name);
-    emit_common(&emit, is_done, !is_done, why);
-    emit_object_end(&emit);
+    json_writer_init(&writer, &request->out, false);
+    json_write_object(&writer);
+    json_write_key(&writer, "leader");
+    json_write_cstring(&writer, leader == NULL ? NULL : leader->name);
+    emit_common(&writer, is_done, !is_done, why);
+    json_write_object_end(&writer);
 }
 
 /* Handles the Raft member's result. On success, the response is the content of `out`. */
@@ -253,7 +254,7 @@ static void transfer_begun(struct control_call *call)
     switch (call->member.result) {
     case GW_OK:
     case GW_AGAIN:
-        events_tell_transfer(request);
+        events_record_transfer(request);
         request_reply(request, 202, buffer_slice(&request->out));
         break;
     case GW_NOT_LEADER:

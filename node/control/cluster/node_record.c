@@ -17,14 +17,14 @@ static void on_record_updated(struct control_call *call)
 {
     struct control *control = call->control;
     enum result result = call->member.result;
-    struct wire wire;
+    struct unpack_reader reader;
     size_t count;
     uint64_t word;
 
     node_record_state(control)->is_updating = false;
     if (result == GW_OK && call->member.type == MEMBER_FORWARD) {
-        wire_init(&wire, buffer_slice(&call->member.reply));
-        result = wire_read_array(&wire, &count) && wire_read_u64(&wire, &word) &&
+        unpack_reader_init(&reader, buffer_slice(&call->member.reply));
+        result = unpack_read_array(&reader, &count) && unpack_read_u64(&reader, &word) &&
                          word < GW_RESULT_COUNT
                      ? (enum result)word
                      : GW_MALFORMED;
@@ -100,7 +100,7 @@ static void propose_peer_record(struct control *control, struct member_forwarded
 
     if (!node_record_unpack(slice_from(buffer_slice(&forwarded->payload), 1), &record) ||
         record.id != forwarded->from) {
-        control_answer_index(control, forwarded, GW_MALFORMED, 0);
+        control_respond_index(control, forwarded, GW_MALFORMED, 0);
         return;
     }
     record.role =
@@ -109,10 +109,10 @@ static void propose_peer_record(struct control *control, struct member_forwarded
     with_actor.actor = record.name;
     buffer_init(&command, 0);
     if (!node_update_encode(&command, &with_actor, &record))
-        control_answer_index(control, forwarded, GW_MALFORMED, 0);
+        control_respond_index(control, forwarded, GW_MALFORMED, 0);
     else if (!control_call(control, MEMBER_PROPOSE, buffer_slice(&command), 0, 0,
-                           control_answer_call, forwarded))
-        control_answer_index(control, forwarded, GW_NO_MEMORY, 0);
+                           control_respond_call, forwarded))
+        control_respond_index(control, forwarded, GW_NO_MEMORY, 0);
     buffer_deinit(&command);
 }
 

@@ -69,7 +69,7 @@ static void changed(struct control *control, bool was_quarantined)
 static void quarantine_tick(struct control *control, uint64_t now_ms)
 {
     struct divergence *divergence = &control->divergence;
-    struct divergence_peer peers[MEMBER_PEERS];
+    struct divergence_peer peers[PEER_MAX];
     struct member_list list;
     size_t count = 0;
     const struct cluster_spec *cluster =
@@ -127,7 +127,7 @@ static void quarantine_tick(struct control *control, uint64_t now_ms)
 }
 
 /* Rejects this node's own proposals while it is quarantined and still the leader. */
-static bool quarantine_refuses(struct control *control, struct member_call *call)
+static bool quarantine_refuses(struct control *control, struct member_request *call)
 {
     if (!control->divergence.is_quarantined || call->type != MEMBER_PROPOSE)
         return false;

@@ -5,16 +5,16 @@
 #include "base/log.h"
 #include "node/control/core/control_internal.h"
 
-struct member_shape raft_settings_wanted(const struct control *control)
+struct member_settings raft_settings_wanted(const struct control *control)
 {
     static const unsigned voters[] = {7, 1, 3, 5, 7};
     const struct cluster_spec *cluster =
         control->visible == NULL ? NULL : catalog_cluster(&control->visible->catalog);
-    struct member_shape shape = {.membership_plan = {.voters = 7,
-                                                     .stable_ms = 10000,
-                                                     .grow_ms = 500,
-                                                     .lag = 250,
-                                                     .replace_ms = 10000}};
+    struct member_settings shape = {.membership_plan = {.voters = 7,
+                                                        .stable_ms = 10000,
+                                                        .grow_ms = 500,
+                                                        .lag = 250,
+                                                        .replace_ms = 10000}};
 
     if (cluster == NULL)
         return shape;
@@ -29,7 +29,7 @@ struct member_shape raft_settings_wanted(const struct control *control)
     return shape;
 }
 
-static bool is_same(const struct member_shape *a, const struct member_shape *b)
+static bool is_same(const struct member_settings *a, const struct member_settings *b)
 {
     return a->raft_timeouts.is_wan == b->raft_timeouts.is_wan &&
            a->raft_timeouts.heartbeat_ms == b->raft_timeouts.heartbeat_ms &&
@@ -40,7 +40,7 @@ static bool is_same(const struct member_shape *a, const struct member_shape *b)
 
 static void raft_settings_follow(struct control *control)
 {
-    struct member_shape shape = raft_settings_wanted(control);
+    struct member_settings shape = raft_settings_wanted(control);
 
     if (control->member == NULL || is_same(&shape, raft_settings_current(control)))
         return;
@@ -59,13 +59,13 @@ static enum result configure_member(struct control *control, struct member_optio
 static struct control_module raft_settings_module = {
     .name = "raft_settings",
     .order = ORDER_RAFT_SETTINGS,
-    .state_size = sizeof(struct member_shape),
+    .state_size = sizeof(struct member_settings),
     .configure_member = configure_member,
     .on_catalog = raft_settings_follow,
 };
 CONTROL_MODULE(raft_settings_module);
 
-struct member_shape *raft_settings_current(const struct control *control)
+struct member_settings *raft_settings_current(const struct control *control)
 {
     return control_module_state(control, &raft_settings_module);
 }

@@ -7,9 +7,9 @@
 struct control;
 
 /* The settings that the visible configuration asks for. */
-struct member_shape raft_settings_wanted(const struct control *control);
+struct member_settings raft_settings_wanted(const struct control *control);
 
 /* The settings that the member was last given. */
-struct member_shape *raft_settings_current(const struct control *control);
+struct member_settings *raft_settings_current(const struct control *control);
 
 #endif

@@ -29,22 +29,22 @@ struct reading {
 static struct reading read_status(struct slice status)
 {
     struct reading reading = {.protocol = 1, .format = FORMAT_OLDEST};
-    struct wire wire;
+    struct unpack_reader reader;
     size_t count;
 
-    wire_init(&wire, status);
-    if (status.size == 0 || !wire_read_map(&wire, &count))
+    unpack_reader_init(&reader, status);
+    if (status.size == 0 || !unpack_read_map(&reader, &count))
         return reading;
     reading.is_known = true;
     for (size_t i = 0; i < count; i++) {
         struct slice key;
-        bool ok = wire_read_string(&wire, &key);
+        bool ok = unpack_read_string(&reader, &key);
         if (ok && slice_equal(key, SLICE("protocol")))
-            ok = wire_read_u64(&wire, &reading.protocol);
+            ok = unpack_read_u64(&reader, &reading.protocol);
         else if (ok && slice_equal(key, SLICE("format")))
-            ok = wire_read_u64(&wire, &reading.format);
+            ok = unpack_read_u64(&reader, &reading.format);
         else if (ok)
-            ok = wire_skip(&wire, NULL);
+            ok = unpack_skip(&reader, NULL);
         if (!ok)
             break;
     }
@@ -54,7 +54,7 @@ static struct reading read_status(struct slice status)
 static struct reading reading_of(const struct control *control, uint64_t id)
 {
     if (id == control->options.identity.node_id)
-        return (struct reading){PEER_PROTOCOL, format_spoken, true};
+        return (struct reading){PEER_PROTOCOL, format_supported, true};
     for (unsigned i = 0; control->view != NULL && i < control->view->peer_count; i++) {
         if (control->view->peers[i].id == id)
             return read_status(control->view->peers[i].status);
@@ -91,7 +91,7 @@ static void find_blockers(const struct control *control, struct blockers *ret_st
         const char *name = line->node == NULL ? "?" : line->node->name;
         if (!line->is_reachable || !reading.is_known)
             add_name(ret_standing->away, name);
-        else if (reading.format < format_spoken)
+        else if (reading.format < format_supported)
             add_name(ret_standing->older, name);
     }
 }
@@ -100,11 +100,11 @@ static void find_blockers(const struct control *control, struct blockers *ret_st
 static void describe(const struct control *control, const struct blockers *blockers,
                      char *out, size_t size)
 {
-    const unsigned long long target = format_spoken;
+    const unsigned long long target = format_supported;
     const bool is_older = blockers->older[0] != '\0', is_away = blockers->away[0] != '\0';
 
     out[0] = '\0';
-    if (control->nodes.format >= format_spoken)
+    if (control->nodes.format >= format_supported)
         return;
     if (is_older || is_away)
         snprintf(out, size, "format %llu needs every member: %s%s%s%s%s", target,
@@ -115,79 +115,81 @@ static void describe(const struct control *control, const struct blockers *block
 
 /* ---- status ---- */
 
-static void emit_members(struct emit *emit, const struct control *control,
+static void emit_members(struct json_writer *writer, const struct control *control,
                          const struct member_list *list)
 {
-    emit_array(emit);
+    json_write_array(writer);
     for (size_t i = 0; i < list->count; i++) {
         const struct member_line *line = &list->lines[i];
         struct reading reading = reading_of(control, line->id);
-        emit_object(emit);
-        emit_key(emit, "id");
-        emit_u64_string(emit, line->id);
-        emit_key(emit, "name");
-        emit_cstring(emit, line->node == NULL ? "" : line->node->name);
-        emit_key(emit, "state");
-        emit_cstring(emit, line->state);
-        emit_key(emit, "version");
-        emit_cstring(emit, line->node == NULL ? "" : line->node->version);
-        emit_key(emit, "protocol");
+        json_write_object(writer);
+        json_write_key(writer, "id");
+        json_write_u64_string(writer, line->id);
+        json_write_key(writer, "name");
+        json_write_cstring(writer, line->node == NULL ? "" : line->node->name);
+        json_write_key(writer, "state");
+        json_write_cstring(writer, line->state);
+        json_write_key(writer, "version");
+        json_write_cstring(writer, line->node == NULL ? "" : line->node->version);
+        json_write_key(writer, "protocol");
         if (reading.is_known)
-            emit_u64(emit, reading.protocol);
+            json_write_u64(writer, reading.protocol);
         else
-            emit_null(emit);
-        emit_key(emit, "format");
+            json_write_null(writer);
+        json_write_key(writer, "format");
         if (reading.is_known)
-            emit_u64(emit, reading.format);
+            json_write_u64(writer, reading.format);
         else
-            emit_null(emit);
-        emit_object_end(emit);
+            json_write_null(writer);
+        json_write_object_end(writer);
     }
-    emit_array_end(emit);
+    json_write_array_end(writer);
 }
 
-static void emit_changes(struct emit *emit, const struct control *control)
+static void emit_changes(struct json_writer *writer, const struct control *control)
 {
-    emit_array(emit);
-    for (uint64_t format = control->nodes.format + 1; format <= format_spoken; format++) {
-        if (format_brings(format) != NULL)
-            emit_cstring(emit, format_brings(format));
+    json_write_array(writer);
+    for (uint64_t format = control->nodes.format + 1; format <= format_supported;
+         format++) {
+        if (format_description(format) != NULL)
+            json_write_cstring(writer, format_description(format));
     }
-    emit_array_end(emit);
+    json_write_array_end(writer);
 }
 
 static void write_status(struct request *request, bool changed)
 {
     const struct control *control = request->control;
     struct blockers blockers;
-    struct emit emit;
+    struct json_writer writer;
     char why[2 * NAMES_SIZE + 128];
 
     find_blockers(control, &blockers);
     describe(control, &blockers, why, sizeof why);
     buffer_reset(&request->out);
-    emit_init(&emit, &request->out, false);
-    emit_object(&emit);
-    emit_key(&emit, "revision");
-    emit_u64_string(&emit, control->visible->catalog.revision);
-    emit_key(&emit, "stale");
-    emit_bool(&emit, control_leader(control) == 0);
-    emit_key(&emit, "storedFormat");
-    emit_u64(&emit, control->nodes.format);
-    emit_key(&emit, "targetFormat");
-    emit_u64(&emit,
-             format_spoken > control->nodes.format ? format_spoken : control->nodes.format);
-    emit_key(&emit, "finalized");
-    emit_bool(&emit, control->nodes.format >= format_spoken);
-    emit_key(&emit, "changed");
-    emit_bool(&emit, changed);
-    emit_key(&emit, "why");
-    emit_cstring(&emit, why[0] == '\0' ? NULL : why);
-    emit_key(&emit, "brings");
-    emit_changes(&emit, control);
-    emit_key(&emit, "members");
-    emit_members(&emit, control, &blockers.members);
-    emit_object_end(&emit);
+    json_writer_init(&writer, &request->out, false);
+    json_write_object(&writer);
+    json_write_key(&writer, "revision");
+    json_write_u64_string(&writer, control->visible->catalog.revision);
+    json_write_key(&writer, "stale");
+    json_write_bool(&writer, control_leader(control) == 0);
+    json_write_key(&writer, "storedFormat");
+    json_write_u64(&writer, control->nodes.format);
+    json_write_key(&writer, "targetFormat");
+    json_write_u64(&writer, format_supported > control->nodes.format
+                                ? format_supported
+                                : control->nodes.format);
+    json_write_key(&writer, "finalized");
+    json_write_bool(&writer, control->nodes.format >= format_supported);
+    json_write_key(&writer, "changed");
+    json_write_bool(&writer, changed);
+    json_write_key(&writer, "why");
+    json_write_cstring(&writer, why[0] == '\0' ? NULL : why);
+    json_write_key(&writer, "brings");
+    emit_changes(&writer, control);
+    json_write_key(&writer, "members");
+    emit_members(&writer, control, &blockers.members);
+    json_write_object_end(&writer);
 }
 
 static void upgrade_status(struct request *request)
@@ -242,14 +244,14 @@ static void finalize(struct request *request)
                                           .actor = request_audit(request)};
     struct buffer command;
 
-    if (control->nodes.format >= format_spoken) {
+    if (control->nodes.format >= format_supported) {
         request_linearize(request, reply_now);
         return;
     }
     if (reject_if_blocked(request))
         return;
     buffer_init(&command, 4096);
-    if (!format_encode(&command, &header, format_spoken) ||
+    if (!format_encode(&command, &header, format_supported) ||
         !control_call(control, MEMBER_PROPOSE, buffer_slice(&command), 0, 0, finalized,
                       request))
         request_fail(request, GW_NO_MEMORY, "finalize the upgrade");

@@ -40,74 +40,75 @@ static const char *action_by_revision(const struct control *control,
         catalog_get(&control->visible->catalog, item->kind, item->name);
 
     if (item->resource == NULL && resource == NULL)
-        return change_action_word(CHANGE_DELETED);
+        return change_action_name(CHANGE_DELETED);
     if (resource == NULL || resource->mod_revision != revision)
-        return change_action_word(CHANGE_UNCHANGED);
-    return change_action_word(resource->create_revision == revision ? CHANGE_CREATED
+        return change_action_name(CHANGE_UNCHANGED);
+    return change_action_name(resource->create_revision == revision ? CHANGE_CREATED
                                                                     : CHANGE_CHANGED);
 }
 
-static void emit_objects(struct emit *emit, const struct control *control,
+static void emit_objects(struct json_writer *writer, const struct control *control,
                          const struct write *write)
 {
-    emit_key(emit, "objects");
-    emit_array(emit);
+    json_write_key(writer, "objects");
+    json_write_array(writer);
     for (size_t i = 0; i < write->change.count; i++) {
         const struct change_item *item = &write->change.items[i];
-        emit_object(emit);
-        emit_key(emit, "kind");
-        emit_cstring(emit, kind_name(item->kind));
-        emit_key(emit, "name");
-        emit_string(emit, item->name);
-        emit_key(emit, "action");
-        emit_cstring(emit, write->is_session_known
-                               ? action_by_revision(control, item, write->revision)
-                               : change_action_word(item->action));
-        emit_object_end(emit);
+        json_write_object(writer);
+        json_write_key(writer, "kind");
+        json_write_cstring(writer, kind_name(item->kind));
+        json_write_key(writer, "name");
+        json_write_string(writer, item->name);
+        json_write_key(writer, "action");
+        json_write_cstring(writer, write->is_session_known
+                                       ? action_by_revision(control, item, write->revision)
+                                       : change_action_name(item->action));
+        json_write_object_end(writer);
     }
-    emit_array_end(emit);
+    json_write_array_end(writer);
 }
 
-static void emit_nodes(struct emit *emit, const struct control *control)
+static void emit_nodes(struct json_writer *writer, const struct control *control)
 {
     struct member_list list;
 
     members_gather(control, &list);
-    emit_key(emit, "nodes");
-    emit_array(emit);
+    json_write_key(writer, "nodes");
+    json_write_array(writer);
     for (size_t i = 0; i < list.count; i++) {
-        emit_object(emit);
-        emit_key(emit, "name");
-        emit_cstring(emit, list.lines[i].node == NULL ? "" : list.lines[i].node->name);
-        emit_key(emit, "revision");
+        json_write_object(writer);
+        json_write_key(writer, "name");
+        json_write_cstring(writer,
+                           list.lines[i].node == NULL ? "" : list.lines[i].node->name);
+        json_write_key(writer, "revision");
         if (list.lines[i].has_status)
-            emit_u64_string(emit, list.lines[i].served);
+            json_write_u64_string(writer, list.lines[i].served);
         else
-            emit_null(emit);
-        emit_object_end(emit);
+            json_write_null(writer);
+        json_write_object_end(writer);
     }
-    emit_array_end(emit);
+    json_write_array_end(writer);
 }
 
 static void reply_applied(struct request *request)
 {
     const struct write *write = request->write;
-    struct emit emit;
+    struct json_writer writer;
 
-    emit_init(&emit, &request->out, false);
-    emit_object(&emit);
-    emit_key(&emit, "revision");
-    emit_u64_string(&emit, write->revision);
-    emit_key(&emit, "dryRun");
-    emit_bool(&emit, write->dry_run);
-    emit_key(&emit, "changed");
-    emit_bool(&emit, write->changed_count != 0 || write->is_session_known);
-    emit_objects(&emit, request->control, write);
-    emit_nodes(&emit, request->control);
-    listener_status_emit_failed(&emit, request, &write->change);
-    emit_key(&emit, "warnings");
-    diagnostics_emit(&write->diagnostics, &emit, true);
-    emit_object_end(&emit);
+    json_writer_init(&writer, &request->out, false);
+    json_write_object(&writer);
+    json_write_key(&writer, "revision");
+    json_write_u64_string(&writer, write->revision);
+    json_write_key(&writer, "dryRun");
+    json_write_bool(&writer, write->dry_run);
+    json_write_key(&writer, "changed");
+    json_write_bool(&writer, write->changed_count != 0 || write->is_session_known);
+    emit_objects(&writer, request->control, write);
+    emit_nodes(&writer, request->control);
+    listener_status_emit_failed(&writer, request, &write->change);
+    json_write_key(&writer, "warnings");
+    diagnostics_emit(&write->diagnostics, &writer, true);
+    json_write_object_end(&writer);
     if (request->out.failed) {
         request_fail(request, GW_NO_MEMORY, "write the response");
         return;
@@ -182,7 +183,7 @@ static void written(struct request *request)
     if (write->dry_run)
         reply_applied(request);
     else
-        propagation_wait_wait(request, write->revision, reply_applied);
+        propagation_wait_start(request, write->revision, reply_applied);
 }
 
 /* ---- results from the proposer ---- */

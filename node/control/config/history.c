@@ -20,8 +20,8 @@ struct listing {
     struct error err;
 };
 
-static void list_entries(struct listing *listing, struct txn *txn, struct emit *emit,
-                         uint64_t *ret_next)
+static void list_entries(struct listing *listing, struct txn *txn,
+                         struct json_writer *writer, uint64_t *ret_next)
 {
     struct cursor *cursor = NULL;
     uint64_t told = 0;
@@ -38,7 +38,7 @@ static void list_entries(struct listing *listing, struct txn *txn, struct emit *
             *ret_next = revision + 1;
             break;
         }
-        history_emit(emit, revision, &listing->filter, cursor_value(cursor));
+        history_emit(writer, revision, &listing->filter, cursor_value(cursor));
     }
     cursor_close(cursor);
 }
@@ -51,7 +51,7 @@ static void list_run(struct job *job)
     uint64_t oldest = 0, next = 0;
     bool reaches;
     struct txn *txn;
-    struct emit emit;
+    struct json_writer writer;
 
     enum result result = env_begin_read(request->control->env, &txn);
     if (result == GW_OK)
@@ -61,19 +61,19 @@ static void list_run(struct job *job)
         txn_abort(txn);
         return;
     }
-    request_begin(request, &emit, listing->until);
-    emit_key(&emit, "oldest");
-    emit_u64_string(&emit, oldest);
-    emit_key(&emit, "items");
-    emit_array(&emit);
-    list_entries(listing, txn, &emit, &next);
-    emit_array_end(&emit);
-    emit_key(&emit, "before");
+    request_begin(request, &writer, listing->until);
+    json_write_key(&writer, "oldest");
+    json_write_u64_string(&writer, oldest);
+    json_write_key(&writer, "items");
+    json_write_array(&writer);
+    list_entries(listing, txn, &writer, &next);
+    json_write_array_end(&writer);
+    json_write_key(&writer, "before");
     if (next != 0)
-        emit_u64_string(&emit, next);
+        json_write_u64_string(&writer, next);
     else
-        emit_null(&emit);
-    emit_object_end(&emit);
+        json_write_null(&writer);
+    json_write_object_end(&writer);
     txn_abort(txn);
 }
 

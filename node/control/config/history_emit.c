@@ -53,25 +53,25 @@ bool history_matches(const struct history_filter *filter, struct slice packed)
     return false;
 }
 
-static void emit_header(struct emit *emit, uint64_t revision,
+static void emit_header(struct json_writer *writer, uint64_t revision,
                         const struct history_header *header)
 {
     char at[TIME_TEXT_SIZE];
 
     time_format(header->wall_ms, at);
-    emit_key(emit, "revision");
-    emit_u64_string(emit, revision);
-    emit_key(emit, "at");
-    emit_cstring(emit, at);
-    emit_key(emit, "by");
-    emit_string(emit, command_actor(header->actor).who);
-    emit_key(emit, "message");
-    emit_string(emit, header->message);
-    emit_key(emit, "changeCount");
-    emit_u64(emit, header->item_count);
+    json_write_key(writer, "revision");
+    json_write_u64_string(writer, revision);
+    json_write_key(writer, "at");
+    json_write_cstring(writer, at);
+    json_write_key(writer, "by");
+    json_write_string(writer, command_actor(header->actor).who);
+    json_write_key(writer, "message");
+    json_write_string(writer, header->message);
+    json_write_key(writer, "changeCount");
+    json_write_u64(writer, header->item_count);
 }
 
-const char *history_action_word(enum history_action action)
+const char *history_action_name(enum history_action action)
 {
     static const char *const words[] = {[HISTORY_CREATED] = "created",
                                         [HISTORY_CHANGED] = "changed",
@@ -80,19 +80,19 @@ const char *history_action_word(enum history_action action)
     return words[action];
 }
 
-static void emit_change(struct emit *emit, enum kind kind, struct slice name,
+static void emit_change(struct json_writer *writer, enum kind kind, struct slice name,
                         enum history_action action)
 {
-    emit_key(emit, "kind");
-    emit_cstring(emit, kind_name(kind));
-    emit_key(emit, "name");
-    emit_string(emit, name);
-    emit_key(emit, "action");
-    emit_cstring(emit, history_action_word(action));
+    json_write_key(writer, "kind");
+    json_write_cstring(writer, kind_name(kind));
+    json_write_key(writer, "name");
+    json_write_string(writer, name);
+    json_write_key(writer, "action");
+    json_write_cstring(writer, history_action_name(action));
 }
 
-void history_emit(struct emit *emit, uint64_t revision, const struct history_filter *filter,
-                  struct slice packed)
+void history_emit(struct json_writer *writer, uint64_t revision,
+                  const struct history_filter *filter, struct slice packed)
 {
     struct unpack in;
     struct history_header header;
@@ -103,20 +103,20 @@ void history_emit(struct emit *emit, uint64_t revision, const struct history_fil
 
     if (!history_entry_open(packed, &in, &header))
         return;
-    emit_object(emit);
-    emit_header(emit, revision, &header);
-    emit_key(emit, "changes");
-    emit_array(emit);
+    json_write_object(writer);
+    emit_header(writer, revision, &header);
+    json_write_key(writer, "changes");
+    json_write_array(writer);
     for (uint32_t i = 0; i < header.item_count && told < HISTORY_CHANGES_MAX; i++) {
         if (!history_entry_next(&in, &item))
             break;
         if (!history_filter_takes(filter, item.key, &kind, &name))
             continue;
         told++;
-        emit_object(emit);
-        emit_change(emit, kind, name, item.action);
-        emit_object_end(emit);
+        json_write_object(writer);
+        emit_change(writer, kind, name, item.action);
+        json_write_object_end(writer);
     }
-    emit_array_end(emit);
-    emit_object_end(emit);
+    json_write_array_end(writer);
+    json_write_object_end(writer);
 }

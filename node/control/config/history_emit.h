@@ -19,12 +19,12 @@ bool history_filter_read(struct request *request, struct history_filter *ret_fil
 bool history_filter_takes(const struct history_filter *filter, struct slice key,
                           enum kind *ret_kind, struct slice *ret_name);
 /* "created", "changed", "deleted". */
-const char *history_action_word(enum history_action action);
+const char *history_action_name(enum history_action action);
 /* Whether a packed entry has a change that matches the filter. */
 bool history_matches(const struct history_filter *filter, struct slice packed);
 /* Emits {"revision", "at", "by", "message", "changeCount", "changes": [{"kind", "name",
  * "action"}]}. `changes` lists only those that match the filter. */
-void history_emit(struct emit *emit, uint64_t revision, const struct history_filter *filter,
-                  struct slice packed);
+void history_emit(struct json_writer *writer, uint64_t revision,
+                  const struct history_filter *filter, struct slice packed);
 
 #endif

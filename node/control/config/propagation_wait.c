@@ -117,13 +117,13 @@ static void propagation_wait_check(struct control *control)
     }
 }
 
-void propagation_wait_wait(struct request *request, uint64_t revision, request_fn next)
+void propagation_wait_start(struct request *request, uint64_t revision, request_fn next)
 {
     struct control *control = request->control;
     struct member_list list;
 
     if (request->wait_ms != 0)
-        request->awaited = arena_zalloc(&request->arena, MEMBER_PEERS * sizeof(uint64_t));
+        request->awaited = arena_zalloc(&request->arena, PEER_MAX * sizeof(uint64_t));
     if (request->awaited == NULL) {
         next(request);
         return;

@@ -10,6 +10,6 @@
 bool propagation_wait_read(struct request *request);
 /* Runs `next` when all awaited nodes serve `revision`, or at the timeout, with the
  * remaining nodes in request->laggards. Runs it at once if no wait was requested. */
-void propagation_wait_wait(struct request *request, uint64_t revision, request_fn next);
+void propagation_wait_start(struct request *request, uint64_t revision, request_fn next);
 
 #endif

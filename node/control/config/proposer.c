@@ -17,7 +17,7 @@ void proposer_init(struct proposer *proposer, const struct proposer_hooks *hooks
     list_init(&proposer->in_flight);
     list_init(&proposer->again);
     list_init(&proposer->checking);
-    member_call_init(&proposer->barrier, MEMBER_BARRIER, hooks->mailbox);
+    member_request_init(&proposer->barrier, MEMBER_BARRIER, hooks->mailbox);
 }
 
 void proposer_deinit(struct proposer *proposer)
@@ -26,7 +26,7 @@ void proposer_deinit(struct proposer *proposer)
         return;
     catalog_version_unref(proposer->tentative);
     proposer->tentative = NULL;
-    member_call_deinit(&proposer->barrier);
+    member_request_deinit(&proposer->barrier);
 }
 
 static struct write *first_of(struct list_link *list)
@@ -75,7 +75,7 @@ static void check_next(struct proposer *proposer, struct write *write)
 
 static void post_propose(struct proposer *proposer, struct write *write)
 {
-    member_call_init(&write->call, MEMBER_PROPOSE, proposer->hooks.mailbox);
+    member_request_init(&write->call, MEMBER_PROPOSE, proposer->hooks.mailbox);
     /* A client that repeats an acknowledged write must find its session in the store. */
     write->call.when = write->has_client ? REPLICA_WHEN_VISIBLE : REPLICA_WHEN_APPLIED;
     buffer_deinit(&write->call.payload);
@@ -100,7 +100,7 @@ static void settle_noops(struct proposer *proposer)
             retry(proposer, write);
             continue;
         }
-        member_call_init(&write->call, MEMBER_BARRIER, proposer->hooks.mailbox);
+        member_request_init(&write->call, MEMBER_BARRIER, proposer->hooks.mailbox);
         write->call.owner = write;
         write->is_call_out = true;
         proposer->hooks.post(proposer->hooks.owner, &write->call);
@@ -234,8 +234,8 @@ static void ask_barrier(struct proposer *proposer)
     if (proposer->is_barrier_out)
         return;
     proposer->is_barrier_out = true;
-    member_call_deinit(&proposer->barrier);
-    member_call_init(&proposer->barrier, MEMBER_BARRIER, proposer->hooks.mailbox);
+    member_request_deinit(&proposer->barrier);
+    member_request_init(&proposer->barrier, MEMBER_BARRIER, proposer->hooks.mailbox);
     proposer->hooks.post(proposer->hooks.owner, &proposer->barrier);
 }
 
@@ -370,7 +370,7 @@ static bool is_answered_by_now(struct proposer *proposer, struct write *write)
 
 static void proposal_came(struct proposer *proposer, struct write *write)
 {
-    struct member_call *call = &write->call;
+    struct member_request *call = &write->call;
     enum result result = call->result;
 
     list_remove(&write->link);
@@ -389,7 +389,7 @@ static void proposal_came(struct proposer *proposer, struct write *write)
     else
         write->revision = call->revision;
     uint64_t index = call->index;
-    member_call_deinit(call);
+    member_request_deinit(call);
 
     if (result == GW_OK && is_answered_by_now(proposer, write)) {
         check_next(proposer, write); /* the check picks up the stored result */
@@ -415,7 +415,7 @@ static void proposal_came(struct proposer *proposer, struct write *write)
     pump(proposer);
 }
 
-bool proposer_called(struct proposer *proposer, struct member_call *call)
+bool proposer_called(struct proposer *proposer, struct member_request *call)
 {
     if (call == &proposer->barrier) {
         barrier_came(proposer);

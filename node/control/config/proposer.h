@@ -28,7 +28,7 @@ struct proposer_hooks {
      * iteration form one batch. NULL: each write is checked at once. */
     void (*soon)(void *owner);
     /* Takes the call. It is returned through proposer_called(). */
-    void (*post)(void *owner, struct member_call *call);
+    void (*post)(void *owner, struct member_request *call);
     /* Returns the newest visible catalog version, borrowed, or NULL if there is none
      * yet. */
     struct catalog_version *(*visible)(void *owner);
@@ -56,7 +56,7 @@ struct proposer {
     bool is_rebuilding;
     bool is_ready; /* the barrier of this term has been passed */
     bool is_barrier_out;
-    struct member_call barrier;
+    struct member_request barrier;
     uint64_t counters_again; /* writes checked once more */
 };
 
@@ -68,7 +68,7 @@ void proposer_deinit(struct proposer *proposer);
 void proposer_submit(struct proposer *proposer, struct write *write);
 void proposer_turn(struct proposer *proposer);
 /* Handles a call that the member returned. False: it does not belong to the proposer. */
-bool proposer_called(struct proposer *proposer, struct member_call *call);
+bool proposer_called(struct proposer *proposer, struct member_request *call);
 /* Call it when a newer catalog version is visible. */
 void proposer_visible(struct proposer *proposer);
 /* Call it when this node loses leadership or the term changes. */

@@ -34,7 +34,7 @@ static void hook_soon(void *owner)
 }
 
 /* Other changes that are proposed but may not be in the measurement yet. */
-static uint64_t in_flight_bytes(struct control *control, const struct member_call *call)
+static uint64_t in_flight_bytes(struct control *control, const struct member_request *call)
 {
     uint64_t bytes = 0;
 
@@ -46,7 +46,7 @@ static uint64_t in_flight_bytes(struct control *control, const struct member_cal
     return bytes;
 }
 
-static void hook_post(void *owner, struct member_call *call)
+static void hook_post(void *owner, struct member_request *call)
 {
     struct control *control = owner;
 
@@ -93,7 +93,7 @@ static uint64_t hook_wall_ms(void *owner)
 static bool hook_session_answer(void *owner, struct write *write)
 {
     struct control *control = owner;
-    struct store_answer answer = {0};
+    struct store_apply_result response = {0};
     enum session_verdict verdict = SESSION_RUN;
     struct record_state state;
     struct txn *txn;
@@ -102,15 +102,15 @@ static bool hook_session_answer(void *owner, struct write *write)
         return false;
     if (record_state_get(txn, &state) != GW_OK ||
         session_check(txn, slice_of(write->client, sizeof write->client), 1, state.now_ms,
-                      &verdict, &answer) != GW_OK)
+                      &verdict, &response) != GW_OK)
         verdict = SESSION_RUN;
     txn_abort(txn);
     if (verdict != SESSION_REPEAT)
         return false;
-    write->result = answer.result;
-    write->revision = answer.revision;
-    buffer_append_slice(&write->detail, answer.detail);
-    free((void *)(uintptr_t)answer.detail.data);
+    write->result = response.result;
+    write->revision = response.revision;
+    buffer_append_slice(&write->detail, response.detail);
+    free((void *)(uintptr_t)response.detail.data);
     return true;
 }
 
@@ -133,7 +133,7 @@ static enum result open_proposer(struct control *control, struct error *err)
     return GW_OK;
 }
 
-static bool claims_call(struct control *control, struct member_call *call)
+static bool claims_call(struct control *control, struct member_request *call)
 {
     return proposer_called(proposer_of(control), call);
 }

@@ -44,7 +44,7 @@ static bool is_on_listener(const struct route_spec *route, const struct resource
 
 /* The policy in force depends on the Listener. It goes under `status`, which `apply`
  * ignores: as part of the spec, the defaults would become settings. */
-static void emit_route_status(struct emit *emit, struct buffer *out,
+static void emit_route_status(struct json_writer *writer, struct buffer *out,
                               const struct catalog *catalog, const struct resource *route)
 {
     const struct resource *listener;
@@ -52,10 +52,10 @@ static void emit_route_status(struct emit *emit, struct buffer *out,
     struct arena arena;
 
     arena_init(&arena, 0, 0);
-    emit_key(emit, "status");
-    emit_object(emit);
-    emit_key(emit, "policyByListener");
-    emit_object(emit);
+    json_write_key(writer, "status");
+    json_write_object(writer);
+    json_write_key(writer, "policyByListener");
+    json_write_object(writer);
     catalog_each(catalog, KIND_LISTENER, listener)
     {
         if (!is_on_listener(route->route, listener))
@@ -64,11 +64,11 @@ static void emit_route_status(struct emit *emit, struct buffer *out,
             out->failed = true;
             break;
         }
-        emit_key_slice(emit, listener->name);
-        effective_emit(emit, &effective);
+        json_write_key_slice(writer, listener->name);
+        effective_emit(writer, &effective);
     }
-    emit_object_end(emit);
-    emit_object_end(emit);
+    json_write_object_end(writer);
+    json_write_object_end(writer);
     arena_deinit(&arena);
 }
 
@@ -76,14 +76,14 @@ static void emit_route_status(struct emit *emit, struct buffer *out,
 static void write_resource(struct request *request, const struct catalog *catalog,
                            const struct resource *resource, enum resource_view view)
 {
-    struct emit emit;
+    struct json_writer writer;
 
-    emit_init(&emit, &request->out, false);
-    emit_object(&emit);
-    resource_emit_members(&emit, resource, view);
+    json_writer_init(&writer, &request->out, false);
+    json_write_object(&writer);
+    resource_emit_members(&writer, resource, view);
     if (view == RESOURCE_EFFECTIVE && resource->kind == KIND_ROUTE)
-        emit_route_status(&emit, &request->out, catalog, resource);
-    emit_object_end(&emit);
+        emit_route_status(&writer, &request->out, catalog, resource);
+    json_write_object_end(&writer);
     snprintf(request->etag, sizeof request->etag, "%llu",
              (unsigned long long)resource->mod_revision);
 }
@@ -130,11 +130,11 @@ static void write_list(struct listing *listing)
     struct slice last = {0};
     uint64_t count = 0;
     bool more = false;
-    struct emit emit;
+    struct json_writer writer;
 
-    request_begin(request, &emit, listing->catalog_version->catalog.revision);
-    emit_key(&emit, "items");
-    emit_array(&emit);
+    request_begin(request, &writer, listing->catalog_version->catalog.revision);
+    json_write_key(&writer, "items");
+    json_write_array(&writer);
     for (enum kind kind = listing->after_kind; kind < KIND_COUNT && !more; kind++) {
         struct cow_set_cursor cursor = page_start(listing, kind);
         const struct resource *resource;
@@ -152,18 +152,18 @@ static void write_list(struct listing *listing)
                 break;
             count++;
             last = resource->key;
-            resource_emit(&emit, resource, listing->view);
+            resource_emit(&writer, resource, listing->view);
         }
     }
-    emit_array_end(&emit);
+    json_write_array_end(&writer);
     if (listing->has_limit || listing->max_bytes != 0) {
-        emit_key(&emit, "continue");
+        json_write_key(&writer, "continue");
         if (more)
-            emit_string(&emit, last);
+            json_write_string(&writer, last);
         else
-            emit_null(&emit);
+            json_write_null(&writer);
     }
-    emit_object_end(&emit);
+    json_write_object_end(&writer);
 }
 
 static void write_one(struct listing *listing)

@@ -17,12 +17,12 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-static const struct form rollback_form = {
-    .fields = {{"to", FORM_TEXT | FORM_NUMBER,
+static const struct body_fields rollback_form = {
+    .fields = {{"to", BODY_FIELD_TEXT | BODY_FIELD_NUMBER,
                 "The revision to return to (default: the one before the last change)."},
-               {"kind", FORM_TEXT, "With name: roll back only this object."},
-               {"name", FORM_TEXT},
-               {"message", FORM_TEXT, "The reason for the change, for the history."}},
+               {"kind", BODY_FIELD_TEXT, "With name: roll back only this object."},
+               {"name", BODY_FIELD_TEXT},
+               {"message", BODY_FIELD_TEXT, "The reason for the change, for the history."}},
     .refusal = GW_MALFORMED,
     .may_be_missing = true};
 
@@ -63,7 +63,7 @@ static void write_body(struct rollback *rollback, struct change *change)
     struct buffer *out = &rollback->request->prepared;
     const struct catalog *catalog = &rollback->catalog_version->catalog;
     size_t kept = 0;
-    struct emit emit;
+    struct json_writer writer;
 
     for (size_t i = 0; i < change->count; i++) {
         struct change_item *item = &change->items[i];
@@ -85,8 +85,8 @@ static void write_body(struct rollback *rollback, struct change *change)
                           : arena_printf(&change->arena, "rollback to revision %llu",
                                          (unsigned long long)rollback->to);
     buffer_reset(out);
-    emit_init(&emit, out, false);
-    change_emit(&emit, change);
+    json_writer_init(&writer, out, false);
+    change_emit(&writer, change);
     rollback->is_too_large = kept > CHANGE_ITEMS_MAX || out->size > VALUE_DOCUMENT_MAX;
 }
 
@@ -169,7 +169,7 @@ static bool read_request(struct rollback *rollback, struct error *err)
 {
     struct request *request = rollback->request;
     const struct value *body =
-        form_read(&rollback_form, &request->arena, request->body, err);
+        body_fields_read(&rollback_form, &request->arena, request->body, err);
 
     if (body == NULL)
         return false;

@@ -9,7 +9,7 @@
 
 #include "node/control/util/secrets.h"
 
-/* After secrets_settle() and change_compare(). GW_FORBIDDEN, GW_NO_MEMORY. */
+/* After secrets_seal_change() and change_compare(). GW_FORBIDDEN, GW_NO_MEMORY. */
 enum result secret_rights_check(const struct secret_author *author,
                                 const struct catalog *before, const struct change *change,
                                 bool is_rollback, struct error *err);

@@ -29,7 +29,7 @@ struct block { /* shared by watches; used only on the loop once it has been read
 struct watch {
     struct list_link link;
     struct control *control;
-    struct http_call *call;
+    struct http_server_request *call;
     enum kind kind;
     bool is_stale;
     uint64_t told;       /* all revisions up to this one are sent or in `block` */
@@ -59,21 +59,21 @@ static void block_unref(struct block *block)
 /* Ends the response properly, so that a client that is still reading reconnects. */
 static void end(struct watch *watch)
 {
-    struct http_call *call = watch->call;
+    struct http_server_request *request = watch->call;
 
-    call->context = NULL;
-    call->on_drain = NULL;
-    call->on_gone = NULL;
+    request->context = NULL;
+    request->on_drain = NULL;
+    request->on_gone = NULL;
     list_remove(&watch->link);
     watch_state(watch->control)->count--;
     block_unref(watch->block);
     free(watch);
-    http_server_reply_end(call);
+    http_server_reply_end(request);
 }
 
-static void on_gone(struct http_call *call)
+static void on_gone(struct http_server_request *request)
 {
-    struct watch *watch = call->context;
+    struct watch *watch = request->context;
     struct control *control = watch->control;
 
     end(watch);
@@ -124,9 +124,9 @@ static void pump(struct watch *watch)
     }
 }
 
-static void on_drain(struct http_call *call)
+static void on_drain(struct http_server_request *request)
 {
-    struct watch *watch = call->context;
+    struct watch *watch = request->context;
     struct control *control = watch->control;
 
     watch->moved_ms = control_now_ms(control);
@@ -315,7 +315,7 @@ static bool check_reach(struct request *request, uint64_t since)
 static bool read_since(struct request *request, uint64_t *since)
 {
     const uint64_t now = request->control->visible_revision;
-    struct slice text = http_call_field(request->call, SLICE("last-event-id"));
+    struct slice text = http_server_request_field(request->call, SLICE("last-event-id"));
     const char *what = "Last-Event-ID";
 
     *since = now;
@@ -380,7 +380,7 @@ static void begin(struct request *request)
     list_append(&watch_state(control)->list, &watch->link);
     watch_state(control)->count++;
     watch_state(control)->begun++;
-    struct http_call *call = watch->call = request_detach(request);
+    struct http_server_request *call = watch->call = request_detach(request);
     call->context = watch;
     call->on_gone = on_gone;
     call->on_drain = on_drain;

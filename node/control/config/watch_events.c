@@ -13,21 +13,21 @@
 #include "node/control/config/history_emit.h"
 #include "raft/fsm/command.h"
 
-static enum result emit_resource(struct emit *emit, const struct replay_item *item,
+static enum result emit_resource(struct json_writer *writer, const struct replay_item *item,
                                  struct error *err)
 {
     const struct record *after = &item->after;
 
-    emit_key(emit, "resource");
+    json_write_key(writer, "resource");
     if (item->action == HISTORY_DELETED) {
-        emit_null(emit);
+        json_write_null(writer);
         return GW_OK;
     }
     struct resource *resource = resource_unpack(
         item->key, after->value, after->create_revision, after->mod_revision, err);
     if (resource == NULL)
         return error_wrap(err, "read '%.*s' from the history", SLICE_ARG(item->key));
-    resource_emit(emit, resource, RESOURCE_GET);
+    resource_emit(writer, resource, RESOURCE_GET);
     resource_unref(resource);
     return GW_OK;
 }
@@ -36,30 +36,30 @@ static enum result write_event(struct buffer *text, const struct replay_entry *e
                                const struct replay_item *item, enum kind kind,
                                struct slice name, struct error *err)
 {
-    const char *action = history_action_word(item->action);
+    const char *action = history_action_name(item->action);
     char at[TIME_TEXT_SIZE];
-    struct emit emit;
+    struct json_writer writer;
 
     time_format(entry->header.wall_ms, at);
     buffer_printf(text, "event: %s\ndata: ", action);
-    emit_init(&emit, text, false);
-    emit_object(&emit);
-    emit_key(&emit, "revision");
-    emit_u64_string(&emit, entry->revision);
-    emit_key(&emit, "action");
-    emit_cstring(&emit, action);
-    emit_key(&emit, "kind");
-    emit_cstring(&emit, kind_name(kind));
-    emit_key(&emit, "name");
-    emit_string(&emit, name);
-    emit_key(&emit, "at");
-    emit_cstring(&emit, at);
-    emit_key(&emit, "by");
-    emit_string(&emit, command_actor(entry->header.actor).who);
-    emit_key(&emit, "message");
-    emit_string(&emit, entry->header.message);
-    enum result result = emit_resource(&emit, item, err);
-    emit_object_end(&emit);
+    json_writer_init(&writer, text, false);
+    json_write_object(&writer);
+    json_write_key(&writer, "revision");
+    json_write_u64_string(&writer, entry->revision);
+    json_write_key(&writer, "action");
+    json_write_cstring(&writer, action);
+    json_write_key(&writer, "kind");
+    json_write_cstring(&writer, kind_name(kind));
+    json_write_key(&writer, "name");
+    json_write_string(&writer, name);
+    json_write_key(&writer, "at");
+    json_write_cstring(&writer, at);
+    json_write_key(&writer, "by");
+    json_write_string(&writer, command_actor(entry->header.actor).who);
+    json_write_key(&writer, "message");
+    json_write_string(&writer, entry->header.message);
+    enum result result = emit_resource(&writer, item, err);
+    json_write_object_end(&writer);
     buffer_append_byte(text, '\n');
     return result;
 }
@@ -101,7 +101,7 @@ static enum result write_replay(struct txn *txn, enum kind kind, uint64_t since,
     if (result != GW_OK)
         return error_set(err, result, "read the history: %s", result_text(result));
     for (size_t i = 0; result == GW_OK && i < replay.count; i++) {
-        if (GW_PLANTED("watch-gap") && replay.entries[i].revision % 64 == 0)
+        if (GW_INJECTED_BUG("watch-gap") && replay.entries[i].revision % 64 == 0)
             continue;
         result = write_entry(text, &replay.entries[i], &filter, &has_any, err);
         if (text->size >= WATCH_EVENTS_BYTES) {

@@ -96,7 +96,7 @@ static enum result check_preconditions(struct write *write, const struct resourc
         return fail(write, error_set(&write->err, GW_PRECONDITION,
                                      "%s/%.*s already exists (If-None-Match: *)",
                                      kind_name(write->kind), SLICE_ARG(write->name)));
-    if (!write->has_if_match || GW_PLANTED("cas-skipped"))
+    if (!write->has_if_match || GW_INJECTED_BUG("cas-skipped"))
         return GW_OK;
     if (old == NULL)
         return fail(write, error_set(&write->err, GW_PRECONDITION,
@@ -145,7 +145,7 @@ static enum result check_conditions(struct write *write, const struct catalog_ve
 {
     struct command_detail detail = {.text = SLICE("not at the expected revision")};
 
-    if (list == NULL || write->is_session_known || GW_PLANTED("cas-skipped"))
+    if (list == NULL || write->is_session_known || GW_INJECTED_BUG("cas-skipped"))
         return GW_OK;
     if (base->is_tentative) {
         write->needs_visible = true;
@@ -355,7 +355,8 @@ static enum result compare_and_authorize(struct write *write, const struct catal
 
     table_init(&author.supplied);
     if (write->has_keys)
-        secrets_settle(&write->keys, &write->change, before, &author, &write->diagnostics);
+        secrets_seal_change(&write->keys, &write->change, before, &author,
+                            &write->diagnostics);
     enum result result =
         change_compare(&write->change, before, write->wall_ms, write->actor,
                        &write->changed_count, &write->diagnostics)
@@ -439,7 +440,8 @@ static enum result encode(struct write *write, const struct catalog_version *bas
         items[count].is_delete = item->resource == NULL;
         if (item->resource != NULL)
             resource_pack(&values, item->resource);
-        if ((write->has_if_match && !GW_PLANTED("cas-skipped")) || write->if_none_match) {
+        if ((write->has_if_match && !GW_INJECTED_BUG("cas-skipped")) ||
+            write->if_none_match) {
             items[count].has_expected = true;
             items[count].expected_mod_revision = write->has_if_match ? write->if_match : 0;
         }

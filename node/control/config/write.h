@@ -68,7 +68,7 @@ struct write {
     struct buffer detail;  /* the command's result: see command_detail_unpack */
 
     /* Private to the proposer. */
-    struct member_call call;
+    struct member_request call;
     uint64_t base_revision; /* of the catalog that it was checked against */
     bool is_on_tentative;   /* that catalog included entries in flight */
     bool rests_on_state;    /* the body is valid, so the result depends on the state */

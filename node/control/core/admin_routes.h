@@ -11,7 +11,7 @@
 #define ADMIN_RESPONSES_MAX 2
 
 /* The lowest role that may call a route. A route without one rejects every client. */
-enum least { LEAST_NOBODY, LEAST_VIEWER, LEAST_OPERATOR, LEAST_ADMIN };
+enum least { LEAST_NONE, LEAST_VIEWER, LEAST_OPERATOR, LEAST_ADMIN };
 
 struct admin_response {
     unsigned status;
@@ -46,12 +46,12 @@ struct admin_route {
     control_module_each (route##_module) \
         admin_route_each_of (route##_module, route)
 
-/* The name of the route's lowest role, or "" for LEAST_NOBODY. */
+/* The name of the route's lowest role, or "" for LEAST_NONE. */
 static inline const char *admin_route_role(const struct admin_route *route)
 {
-    return route->least == LEAST_NOBODY
+    return route->least == LEAST_NONE
                ? ""
-               : admin_role_word((enum admin_role)(route->least - LEAST_VIEWER));
+               : admin_role_name((enum admin_role)(route->least - LEAST_VIEWER));
 }
 
 static inline bool admin_route_is_write(const struct admin_route *route)

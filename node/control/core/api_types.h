@@ -19,12 +19,12 @@ struct api_property {
     const char *help;
 };
 
-/* With neither `properties` nor `form`, a JSON body is an object with any keys. */
+/* With neither `properties` nor `body_fields`, a JSON body is an object with any keys. */
 struct api_type {
     const char *name; /* in components.schemas; NULL if the body is not JSON */
     const char *help;
     const struct api_property *properties; /* the last has no name */
-    const struct form *form;
+    const struct body_fields *form;
     const char *media_type; /* NULL: application/json */
     bool is_nullable;
     bool is_external; /* defined by model/catalog/schema_json.h */

@@ -5,7 +5,7 @@
  * thread pool and publishes it to the workers. It serves the admin API and the status
  * port. On the leader, it also validates and proposes writes. No callback may run for
  * more than 5 ms; longer work goes to the pool. The workers are reached only through
- * struct control_side. */
+ * struct control_data_plane. */
 #ifndef GW_NODE_CONTROL_CORE_CONTROL_H
 #define GW_NODE_CONTROL_CORE_CONTROL_H
 
@@ -17,7 +17,7 @@
 
 #include <uv.h>
 
-struct banned;
+struct ban_set;
 struct env;
 struct dry_run_result;
 struct member;
@@ -47,13 +47,13 @@ struct control_listener {
 
 /* The load of a worker: see struct worker_load. */
 struct control_load {
-    uint64_t in_flight, begun, turned_away, answered, failed, lag_ms, processor_us;
+    uint64_t in_flight, begun, rejected, responded, failed, lag_ms, processor_us;
     unsigned buffers;
 };
 
 /* The interface to the data plane, provided by main. The functions are called on the
  * loop. */
-struct control_side {
+struct control_data_plane {
     void *owner;
     unsigned workers;
     /* Takes one reference of `runtime`, and the descriptors. */
@@ -66,17 +66,17 @@ struct control_side {
     void (*load)(void *owner, unsigned worker, struct control_load *ret_load);
     /* Takes the descriptor of a connection over which another gateway relays requests. */
     void (*relay)(void *owner, int fd);
-    /* Sets the banned addresses; NULL: none. The worker shares `banned`. */
-    void (*ban)(void *owner, unsigned worker, struct banned *banned);
+    /* Sets the banned addresses; NULL: none. The worker shares `ban_set`. */
+    void (*ban)(void *owner, unsigned worker, struct ban_set *banned);
     struct route_stats *route_stats;           /* outlives control */
-    struct failure_table *strikes;             /* of all workers; outlives control */
+    struct failure_table *failures;            /* of all workers; outlives control */
     const struct quota_table *quotas;          /* outlives control */
     struct limit_hits *limit_hits;             /* outlives control */
     const struct failure_times *failure_times; /* outlives control */
     compile_filters_fn compile_filters;
     void (*dry_run)(struct dry_run_result *observation);
     /* See recall_find. */
-    bool (*recall)(void *owner, struct slice request_id, struct buffer *out);
+    bool (*recent_errors)(void *owner, struct slice request_id, struct buffer *out);
     /* See spans_take. */
     size_t (*spans)(void *owner, struct buffer *out);
 };
@@ -167,7 +167,7 @@ struct control;
 enum result control_open(uv_loop_t *loop, const struct control_options *options,
                          struct control **ret_control, struct error *err);
 /* Call it before control_run(), with the workers running. */
-void control_side_set(struct control *control, const struct control_side *side);
+void control_side_set(struct control *control, const struct control_data_plane *side);
 /* Call it before control_run(). Without it, all upstreams are treated as healthy. */
 void control_health_set(struct control *control, const struct control_health *health);
 /* Call it before control_run(), with the sockets of the previous process or control
@@ -190,15 +190,15 @@ bool control_has_started(const struct control *control);
 /* Stops the member, and closes the environment and all ports. The workers keep
  * serving, so the data that their runtime configs use and the listening sockets
  * remain. Idempotent. */
-void control_let_go(struct control *control);
-/* Lists the listening sockets after control_let_go(). Control owns the descriptors
+void control_release(struct control *control);
+/* Lists the listening sockets after control_release(). Control owns the descriptors
  * until control_forget_listeners() or control_close(). The caller frees the array.
  * Returns NULL when out of memory. */
 struct control_listener *control_listeners(const struct control *control,
                                            size_t *ret_count);
 /* Closes control's descriptors; the workers have their own. */
 void control_forget_listeners(struct control *control);
-/* Calls control_let_go() and frees `control`. All workers must have ended. Accepts
+/* Calls control_release() and frees `control`. All workers must have ended. Accepts
  * NULL. */
 void control_close(struct control *control);
 

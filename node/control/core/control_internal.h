@@ -29,7 +29,7 @@
 struct control_call;
 typedef void (*control_call_fn)(struct control_call *call);
 struct control_call {
-    struct member_call member;
+    struct member_request member;
     struct control *control;
     control_call_fn done;
     void *owner;
@@ -43,7 +43,7 @@ struct control {
     const struct control_module *last_opened; /* shutdown hooks start here */
 
     /* The data plane and the health thread. */
-    struct control_side side;
+    struct control_data_plane side;
     bool has_side;
     struct control_health health;
     bool has_health, is_health_up;
@@ -84,7 +84,7 @@ struct control {
     struct login_throttle login_throttle;
     /* Whether the client of a streaming response would still be authorized now. */
     bool (*is_still_authorized)(const struct control *control,
-                                const struct http_call *call);
+                                const struct http_server_request *request);
 
     /* Services that a module creates and others use. Opaque; each may be NULL. */
     struct backup_schedule *schedule;
@@ -118,7 +118,7 @@ bool control_is_witness(const struct control *control);
 /* How stale this node's state may be: the time since it last heard from a leader. */
 uint64_t control_lag_ms(const struct control *control);
 /* Sets `region` and `zone` from gwd.yaml, or else from this node's record. */
-void control_place(struct control *control);
+void control_update_location(struct control *control);
 /* Stops the loop. `why` is the error text if `result` is not GW_OK. */
 void control_end(struct control *control, enum result result, const char *why);
 
@@ -126,21 +126,22 @@ void control_end(struct control *control, enum result result, const char *why);
 enum result control_start_member(struct control *control, struct error *err);
 /* Posts a call to the member. `done` runs later, and must call control_call_free().
  * Returns false if there is no member or no memory. */
-bool control_call(struct control *control, enum member_call_type type, struct slice payload,
-                  uint64_t to, uint64_t timeout_ms, control_call_fn done, void *owner);
+bool control_call(struct control *control, enum member_request_type type,
+                  struct slice payload, uint64_t to, uint64_t timeout_ms,
+                  control_call_fn done, void *owner);
 void control_call_free(struct control_call *call);
 /* Returns true if a module has rejected `call` and posted it back with an error. */
-bool control_rejects_call(struct control *control, struct member_call *call);
+bool control_rejects_call(struct control *control, struct member_request *call);
 
 /* Responds to a peer message, and frees it. The response is dropped if the member that
  * received the message is gone. */
-void control_answer(struct control *control, struct member_forwarded *forwarded,
-                    struct slice reply);
+void control_respond(struct control *control, struct member_forwarded *forwarded,
+                     struct slice reply);
 /* The same with the msgpack array [result, index]. */
-void control_answer_index(struct control *control, struct member_forwarded *forwarded,
-                          enum result result, uint64_t index);
+void control_respond_index(struct control *control, struct member_forwarded *forwarded,
+                           enum result result, uint64_t index);
 /* A control_call_fn that responds with the call's result and index. `owner` is the peer
  * message. */
-void control_answer_call(struct control_call *call);
+void control_respond_call(struct control_call *call);
 
 #endif

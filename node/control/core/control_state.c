@@ -48,7 +48,7 @@ uint64_t control_lag_ms(const struct control *control)
     return until_ms > heard_ms ? until_ms - heard_ms : 0;
 }
 
-void control_place(struct control *control)
+void control_update_location(struct control *control)
 {
     const struct node_entry *self = control_self(control);
     struct slice region = control->options.region, zone = control->options.zone;

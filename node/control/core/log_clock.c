@@ -31,19 +31,19 @@ void log_clock_format(const struct log_clock *moment, uint64_t now_ms, uint64_t 
     time_format(then_ms > 0 ? (uint64_t)then_ms : 0, out);
 }
 
-void log_clock_emit(struct emit *emit, const struct control *control, const char *key,
-                    uint64_t log_ms)
+void log_clock_emit(struct json_writer *writer, const struct control *control,
+                    const char *key, uint64_t log_ms)
 {
     char text[TIME_TEXT_SIZE];
 
-    emit_key(emit, key);
+    json_write_key(writer, key);
     if (log_ms == 0) {
-        emit_null(emit);
+        json_write_null(writer);
         return;
     }
     log_clock_format(&control->moment, control_now_ms(control), time_wall_ms(), log_ms,
                      text);
-    emit_cstring(emit, text);
+    json_write_cstring(writer, text);
 }
 
 static struct control_module log_clock_module = {

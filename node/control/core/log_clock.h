@@ -20,7 +20,7 @@ void log_clock_format(const struct log_clock *moment, uint64_t now_ms, uint64_t 
 /* Returns the current log time. */
 uint64_t log_clock_now_ms(const struct control *control);
 /* Emits a key with the wall time of a log time, or with null for 0. */
-void log_clock_emit(struct emit *emit, const struct control *control, const char *key,
-                    uint64_t log_ms);
+void log_clock_emit(struct json_writer *writer, const struct control *control,
+                    const char *key, uint64_t log_ms);
 
 #endif

@@ -15,7 +15,7 @@
 
 struct admin_route;
 struct control;
-struct member_call;
+struct member_request;
 struct member_line;
 struct member_options;
 struct member_view;
@@ -65,9 +65,9 @@ struct control_module {
                                     struct error *err);
     void (*on_member_open)(struct control *control);
     /* Returns true after it has posted `call` back with an error. In reverse order. */
-    bool (*rejects_call)(struct control *control, struct member_call *call);
+    bool (*rejects_call)(struct control *control, struct member_request *call);
     /* Returns true if the finished `call` is the module's own and not a control_call. */
-    bool (*claims_call)(struct control *control, struct member_call *call);
+    bool (*claims_call)(struct control *control, struct member_request *call);
 
     /* Notifications. */
 

@@ -85,7 +85,7 @@ void node_status_count(const struct control *control, uint64_t *ret_answered,
     for (unsigned i = 0; control->has_side && i < control->side.workers; i++) {
         struct control_load load;
         control->side.load(control->side.owner, i, &load);
-        *ret_answered += load.answered;
+        *ret_answered += load.responded;
         *ret_failed += load.failed;
     }
 }
@@ -93,7 +93,7 @@ void node_status_count(const struct control *control, uint64_t *ret_answered,
 void control_status_send(struct control *control)
 {
     const struct node_entry *self = control_self(control);
-    uint64_t answered, failed, probes;
+    uint64_t responded, failed, probes;
     size_t key_count = CORE_STATUS_KEYS;
     struct buffer blob;
     char digest[17];
@@ -106,9 +106,9 @@ void control_status_send(struct control *control)
     control_module_each (module)
         key_count += module->status_keys;
     pack_map(&blob, key_count);
-    node_status_count(control, &answered, &failed, &probes);
+    node_status_count(control, &responded, &failed, &probes);
     pack_text(&blob, SLICE("answered"));
-    pack_u64(&blob, answered);
+    pack_u64(&blob, responded);
     pack_text(&blob, SLICE("failed"));
     pack_u64(&blob, failed);
     pack_text(&blob, SLICE("probes"));
@@ -128,7 +128,7 @@ void control_status_send(struct control *control)
     pack_text(&blob, SLICE("protocol"));
     pack_u64(&blob, PEER_PROTOCOL);
     pack_text(&blob, SLICE("format"));
-    pack_u64(&blob, format_spoken);
+    pack_u64(&blob, format_supported);
     pack_text(&blob, SLICE("served"));
     pack_u64(&blob, control->is_serving ? control->served_revision : 0);
     pack_text(&blob, SLICE("visible"));
@@ -152,7 +152,7 @@ void control_status_send(struct control *control)
 /* ---- the status of peers ---- */
 
 bool peer_status_find(const struct control *control, uint64_t id, struct slice key,
-                      struct wire *ret_wire)
+                      struct unpack_reader *ret_wire)
 {
     const struct member_peer *peer = NULL;
     struct slice found;
@@ -164,20 +164,20 @@ bool peer_status_find(const struct control *control, uint64_t id, struct slice k
             peer = &control->view->peers[i];
     if (peer == NULL || peer->status.size == 0)
         return false;
-    wire_init(ret_wire, peer->status);
-    if (!wire_read_map(ret_wire, &count))
+    unpack_reader_init(ret_wire, peer->status);
+    if (!unpack_read_map(ret_wire, &count))
         return false;
-    for (; count > 0 && wire_read_string(ret_wire, &found); count--) {
+    for (; count > 0 && unpack_read_string(ret_wire, &found); count--) {
         if (slice_equal(found, key))
             return true;
-        if (!wire_skip(ret_wire, NULL))
+        if (!unpack_skip(ret_wire, NULL))
             return false;
     }
     return false;
 }
 
 bool leader_status_find(const struct control *control, struct slice key,
-                        struct wire *ret_wire)
+                        struct unpack_reader *ret_wire)
 {
     return peer_status_find(control, control_leader(control), key, ret_wire);
 }

@@ -7,7 +7,7 @@
 
 #include "node/control/core/control_internal.h"
 
-struct wire;
+struct unpack_reader;
 
 /* Whether the node should get traffic. Appends one line per reason to `why`, which may be
  * NULL. */
@@ -25,9 +25,9 @@ bool node_status_awaits_first_contact(const struct control *control);
 /* Positions `ret_wire` at the value of `key` in the last status of the peer `id`. Returns
  * false if there is no such value. */
 bool peer_status_find(const struct control *control, uint64_t id, struct slice key,
-                      struct wire *ret_wire);
+                      struct unpack_reader *ret_wire);
 /* The same for the leader's status. Returns false on the leader itself. */
 bool leader_status_find(const struct control *control, struct slice key,
-                        struct wire *ret_wire);
+                        struct unpack_reader *ret_wire);
 
 #endif

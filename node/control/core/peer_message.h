@@ -31,7 +31,7 @@ enum peer_message {
 
 struct peer_handler {
     uint8_t type;
-    /* Takes `forwarded`, and must pass it to control_answer(), now or later. */
+    /* Takes `forwarded`, and must pass it to control_respond(), now or later. */
     void (*handle)(struct control *control, struct member_forwarded *forwarded);
     bool accepts_non_members;
 };

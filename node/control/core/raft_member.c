@@ -6,7 +6,7 @@
 
 enum result control_start_member(struct control *control, struct error *err)
 {
-    struct member_former formers[MEMBER_PEERS];
+    struct member_stale_peer formers[PEER_MAX];
     const struct node_entry *self = control_self(control);
     const char *advertise = control->options.peer_advertise;
 
@@ -26,7 +26,7 @@ enum result control_start_member(struct control *control, struct error *err)
                                      .seed_count = control->options.peer_seed_count,
                                      .formers = formers,
                                      .former_count =
-                                         nodes_formers(control->env, formers, MEMBER_PEERS),
+                                         nodes_stale_peers(control->env, formers, PEER_MAX),
                                      .commands = control->options.commands,
                                      .command_count = control->options.command_count,
                                      .is_disk_low = control->is_disk_low,
@@ -43,7 +43,7 @@ enum result control_start_member(struct control *control, struct error *err)
     if (err->code != GW_OK)
         return err->code;
     if (control->nodes.count != 0)
-        nodes_tell(&control->nodes, control->member);
+        nodes_configure_member(&control->nodes, control->member);
     CONTROL_NOTIFY(on_member_open, control);
     if (member_start(control->member, err) == GW_OK && control->is_health_up)
         control->health.member(control->health.owner, control->member,
@@ -51,7 +51,7 @@ enum result control_start_member(struct control *control, struct error *err)
     return err->code;
 }
 
-bool control_rejects_call(struct control *control, struct member_call *call)
+bool control_rejects_call(struct control *control, struct member_request *call)
 {
     for (const struct control_module *module = control_modules.last; module != NULL;
          module = module->previous)
@@ -60,14 +60,15 @@ bool control_rejects_call(struct control *control, struct member_call *call)
     return false;
 }
 
-bool control_call(struct control *control, enum member_call_type type, struct slice payload,
-                  uint64_t to, uint64_t timeout_ms, control_call_fn done, void *owner)
+bool control_call(struct control *control, enum member_request_type type,
+                  struct slice payload, uint64_t to, uint64_t timeout_ms,
+                  control_call_fn done, void *owner)
 {
     struct control_call *call;
 
     if (control->member == NULL || (call = calloc(1, sizeof *call)) == NULL)
         return false;
-    member_call_init(&call->member, type, &control->mailbox);
+    member_request_init(&call->member, type, &control->mailbox);
     call->control = control;
     call->done = done;
     call->owner = owner;
@@ -86,23 +87,23 @@ void control_call_free(struct control_call *call)
 {
     if (call == NULL)
         return;
-    member_call_deinit(&call->member);
+    member_request_deinit(&call->member);
     free(call);
 }
 
-void control_answer(struct control *control, struct member_forwarded *forwarded,
-                    struct slice reply)
+void control_respond(struct control *control, struct member_forwarded *forwarded,
+                     struct slice reply)
 {
     if (control->member != NULL && forwarded->life == control->member_life) {
-        member_answer(control->member, forwarded, reply);
+        member_reply(control->member, forwarded, reply);
         return;
     }
     buffer_deinit(&forwarded->payload);
     free(forwarded);
 }
 
-void control_answer_index(struct control *control, struct member_forwarded *forwarded,
-                          enum result result, uint64_t index)
+void control_respond_index(struct control *control, struct member_forwarded *forwarded,
+                           enum result result, uint64_t index)
 {
     struct buffer out;
 
@@ -110,13 +111,13 @@ void control_answer_index(struct control *control, struct member_forwarded *forw
     pack_array(&out, 2);
     pack_u64(&out, (uint64_t)result);
     pack_u64(&out, index);
-    control_answer(control, forwarded, buffer_slice(&out));
+    control_respond(control, forwarded, buffer_slice(&out));
     buffer_deinit(&out);
 }
 
-void control_answer_call(struct control_call *call)
+void control_respond_call(struct control_call *call)
 {
-    control_answer_index(call->control, call->owner, call->member.result,
-                         call->member.index);
+    control_respond_index(call->control, call->owner, call->member.result,
+                          call->member.index);
     control_call_free(call);
 }

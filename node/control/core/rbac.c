@@ -190,7 +190,7 @@ bool rbac_may_write(const struct rbac *rights, enum kind kind, struct error *err
     if (kind == KIND_ADMIN && rights->role < ADMIN_ADMIN)
         error_set(err, GW_FORBIDDEN,
                   "an %s may not write Admins: that requires the role admin",
-                  admin_role_word(rights->role));
+                  admin_role_name(rights->role));
     else if (rights->role < ADMIN_OPERATOR)
         error_set(err, GW_FORBIDDEN,
                   "a viewer may not write: that requires the role operator");

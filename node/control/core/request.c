@@ -71,7 +71,7 @@ static void split_path(struct request *request)
     rest = slice_from(rest, 1);
     while (slice_next(&rest, '/', &part)) {
         if (request->part_count == REQUEST_PATH_PARTS ||
-            !http_call_decode(part, text, sizeof text)) {
+            !http_server_request_decode(part, text, sizeof text)) {
             request->part_count = 0;
             return;
         }
@@ -99,7 +99,7 @@ static void write_source(const struct address *address, char out[ADDRESS_TEXT_SI
         *colon = '\0';
 }
 
-struct request *request_from_call(struct control *control, struct http_call *call,
+struct request *request_from_http(struct control *control, struct http_server_request *call,
                                   const struct rbac *rights)
 {
     struct request *request = request_new(control);
@@ -113,14 +113,14 @@ struct request *request_from_call(struct control *control, struct http_call *cal
     request->path = call->path;
     request->query = call->query;
     request->body = call->body;
-    request->if_match = http_call_field(call, SLICE("if-match"));
-    request->if_none_match = http_call_field(call, SLICE("if-none-match"));
-    request->idempotency_key = http_call_field(call, SLICE("idempotency-key"));
-    request->content_type = http_call_field(call, SLICE("content-type"));
+    request->if_match = http_server_request_field(call, SLICE("if-match"));
+    request->if_none_match = http_server_request_field(call, SLICE("if-none-match"));
+    request->idempotency_key = http_server_request_field(call, SLICE("idempotency-key"));
+    request->content_type = http_server_request_field(call, SLICE("content-type"));
     /* Every gwctl sends this Host, and the later ones also send a User-Agent. */
     request->is_from_format_6_gwctl =
-        slice_equal(http_call_field(call, SLICE("host")), SLICE("gwd")) &&
-        http_call_field(call, SLICE("user-agent")).size == 0;
+        slice_equal(http_server_request_field(call, SLICE("host")), SLICE("gwd")) &&
+        http_server_request_field(call, SLICE("user-agent")).size == 0;
     request->rights = *rights;
     request->actor = slice_from_string(request->rights.actor);
     if (call->peer.size != 0)
@@ -136,7 +136,7 @@ struct request *request_from_forwarded(struct control *control,
     struct request *request = request_new(control);
 
     if (request == NULL) {
-        control_answer(control, forwarded, (struct slice){0});
+        control_respond(control, forwarded, (struct slice){0});
         return NULL;
     }
     request->forwarded = forwarded;
@@ -176,7 +176,8 @@ bool request_query(struct request *request, const char *name, struct slice *ret_
         if (*at == '+')
             *at = ' ';
     const bool is_decoded =
-        text != NULL && http_call_decode(slice_of(text, value.size), text, value.size + 1);
+        text != NULL &&
+        http_server_request_decode(slice_of(text, value.size), text, value.size + 1);
     *ret_value = is_decoded ? slice_from_string(text) : value;
     return true;
 }
@@ -248,12 +249,12 @@ void request_reply_typed(struct request *request, unsigned status, const char *t
 
     audit_request(request, status);
     if (request->forwarded != NULL) {
-        struct buffer answer;
-        buffer_init(&answer, 0);
-        request_answer_encode(&answer, status, request->etag, revision, request->laggards,
-                              body);
-        control_answer(control, request->forwarded, buffer_slice(&answer));
-        buffer_deinit(&answer);
+        struct buffer response;
+        buffer_init(&response, 0);
+        request_response_encode(&response, status, request->etag, revision,
+                                request->laggards, body);
+        control_respond(control, request->forwarded, buffer_slice(&response));
+        buffer_deinit(&response);
         request_free(request);
         return;
     }
@@ -295,22 +296,22 @@ void request_reply_typed(struct request *request, unsigned status, const char *t
     request_free(request);
 }
 
-void request_begin(struct request *request, struct emit *emit, uint64_t revision)
+void request_begin(struct request *request, struct json_writer *writer, uint64_t revision)
 {
-    emit_init(emit, &request->out, false);
-    emit_object(emit);
-    emit_key(emit, "revision");
-    emit_u64_string(emit, revision);
-    emit_key(emit, "stale");
-    emit_bool(emit, request->is_stale);
+    json_writer_init(writer, &request->out, false);
+    json_write_object(writer);
+    json_write_key(writer, "revision");
+    json_write_u64_string(writer, revision);
+    json_write_key(writer, "stale");
+    json_write_bool(writer, request->is_stale);
 }
 
-void request_begin_own(struct request *request, struct emit *emit)
+void request_begin_own(struct request *request, struct json_writer *writer)
 {
     const struct control *control = request->control;
 
     request->is_stale = control_leader(control) == 0;
-    request_begin(request, emit,
+    request_begin(request, writer,
                   control->visible == NULL ? 0 : control->visible->catalog.revision);
 }
 
@@ -319,9 +320,9 @@ void request_reply(struct request *request, unsigned status, struct slice body)
     request_reply_typed(request, status, "application/json", body);
 }
 
-struct http_call *request_detach(struct request *request)
+struct http_server_request *request_detach(struct request *request)
 {
-    struct http_call *call = request->call;
+    struct http_server_request *call = request->call;
 
     call->context = NULL;
     request_free(request);
@@ -346,10 +347,10 @@ void request_fail_error(struct request *request, const struct error *err)
     buffer_deinit(&body);
 }
 
-const struct value *request_form(struct request *request, const struct form *form)
+const struct value *request_form(struct request *request, const struct body_fields *form)
 {
     const struct value *body =
-        form_read(form, &request->arena, request->body, &request->err);
+        body_fields_read(form, &request->arena, request->body, &request->err);
 
     if (body == NULL)
         request_fail_error(request, &request->err);

@@ -21,7 +21,7 @@ struct request {
     struct list_link link;
     struct list_link lag_link; /* while it waits for an index or for propagation */
     struct control *control;
-    struct http_call *call;             /* NULL if `forwarded` is set */
+    struct http_server_request *call;   /* NULL if `forwarded` is set */
     struct member_forwarded *forwarded; /* from another node; never forwarded again */
     struct arena arena;
 
@@ -73,7 +73,7 @@ struct request {
 };
 
 /* Creates a request from the HTTP server's `call`. */
-struct request *request_from_call(struct control *control, struct http_call *call,
+struct request *request_from_http(struct control *control, struct http_server_request *call,
                                   const struct rbac *rights);
 /* Creates a request that another node forwarded, and takes `forwarded`. If it cannot
  * be decoded, responds with an error and returns NULL. */
@@ -86,9 +86,9 @@ bool request_query(struct request *request, const char *name, struct slice *ret_
  * one. */
 bool request_selector(struct request *request);
 bool request_flag(struct request *request, const char *name);
-/* Parses the body and checks it against `form`. Returns NULL after it has rejected the
- * request. */
-const struct value *request_form(struct request *request, const struct form *form);
+/* Parses the body and checks it against `body_fields`. Returns NULL after it has rejected
+ * the request. */
+const struct value *request_form(struct request *request, const struct body_fields *form);
 /* Returns the client's name, its address and the operation, as the actor of a command
  * (command_actor). */
 struct slice request_audit(struct request *request);
@@ -97,9 +97,9 @@ uint64_t request_left_ms(const struct request *request);
 
 /* Begins the response of a read in `out`, with the keys "revision" and "stale". The
  * caller adds the other keys. */
-void request_begin(struct request *request, struct emit *emit, uint64_t revision);
+void request_begin(struct request *request, struct json_writer *writer, uint64_t revision);
 /* The same for node-local data, which needs no quorum. */
-void request_begin_own(struct request *request, struct emit *emit);
+void request_begin_own(struct request *request, struct json_writer *writer);
 
 /* Each ends the request and frees it. */
 void request_reply(struct request *request, unsigned status, struct slice body);
@@ -122,7 +122,7 @@ void request_fail_no_quorum(struct request *request);
 
 /* Ends the request without a response, so that the caller can stream one. Not for
  * forwarded requests. */
-struct http_call *request_detach(struct request *request);
+struct http_server_request *request_detach(struct request *request);
 
 /* Runs `next` once this node can serve a linearizable read: it gets a read index from
  * the leader and waits until that index is visible here. Stale reads continue at once. */

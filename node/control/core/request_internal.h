@@ -15,15 +15,15 @@ void request_reply_typed(struct request *request, unsigned status, const char *t
 void request_encode(const struct request *request, struct buffer *out);
 bool request_decode(struct request *request, struct slice payload);
 
-struct request_answer {
+struct request_response {
     uint64_t status; /* 0: the node is not the leader */
     struct slice etag;
     uint64_t revision;
     struct slice body, laggards;
 };
-void request_answer_encode(struct buffer *out, unsigned status, const char *etag,
-                           uint64_t revision, struct slice laggards, struct slice body);
+void request_response_encode(struct buffer *out, unsigned status, const char *etag,
+                             uint64_t revision, struct slice laggards, struct slice body);
 /* The result borrows from `payload`. */
-bool request_answer_decode(struct slice payload, struct request_answer *ret_answer);
+bool request_response_decode(struct slice payload, struct request_response *ret_response);
 
 #endif

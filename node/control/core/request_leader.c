@@ -14,12 +14,12 @@
 
 static void not_leader(struct request *request)
 {
-    struct buffer answer;
+    struct buffer response;
 
-    buffer_init(&answer, 64);
-    request_answer_encode(&answer, 0, "", 0, (struct slice){0}, (struct slice){0});
-    control_answer(request->control, request->forwarded, buffer_slice(&answer));
-    buffer_deinit(&answer);
+    buffer_init(&response, 64);
+    request_response_encode(&response, 0, "", 0, (struct slice){0}, (struct slice){0});
+    control_respond(request->control, request->forwarded, buffer_slice(&response));
+    buffer_deinit(&response);
     request_free(request);
 }
 
@@ -58,25 +58,25 @@ void request_try_again(struct request *request, request_fn next)
 /* Relays the leader's response to the client. */
 static void relay_response(struct request *request, struct slice payload)
 {
-    struct request_answer answer;
+    struct request_response response;
 
-    if (!request_answer_decode(payload, &answer)) {
+    if (!request_response_decode(payload, &response)) {
         request_fail(
             request, GW_UNKNOWN_OUTCOME,
             "could not decode the leader's response; the change may have been made");
         return;
     }
-    if (answer.status == 0) {
+    if (response.status == 0) {
         request_try_again(request, request->next);
         return;
     }
-    snprintf(request->etag, sizeof request->etag, "%.*s", SLICE_ARG(answer.etag));
-    request->revision = answer.revision;
-    request->laggards = answer.laggards;
-    request_reply_typed(request, (unsigned)answer.status,
-                        answer.status >= 400 ? "application/problem+json"
-                                             : "application/json",
-                        answer.body);
+    snprintf(request->etag, sizeof request->etag, "%.*s", SLICE_ARG(response.etag));
+    request->revision = response.revision;
+    request->laggards = response.laggards;
+    request_reply_typed(request, (unsigned)response.status,
+                        response.status >= 400 ? "application/problem+json"
+                                               : "application/json",
+                        response.body);
 }
 
 static void on_leader_response(struct control_call *call)
@@ -229,12 +229,12 @@ static void on_read_index(struct control_call *call)
     enum result result = call->member.result;
 
     if (result == GW_OK && call->member.type == MEMBER_FORWARD) {
-        struct wire wire;
+        struct unpack_reader reader;
         size_t count;
         uint64_t word;
-        wire_init(&wire, buffer_slice(&call->member.reply));
-        if (!wire_read_array(&wire, &count) || count < 2 || !wire_read_u64(&wire, &word) ||
-            !wire_read_u64(&wire, &index))
+        unpack_reader_init(&reader, buffer_slice(&call->member.reply));
+        if (!unpack_read_array(&reader, &count) || count < 2 ||
+            !unpack_read_u64(&reader, &word) || !unpack_read_u64(&reader, &index))
             result = GW_MALFORMED;
         else
             result = word < GW_RESULT_COUNT ? (enum result)word : GW_FAILED;
@@ -283,7 +283,7 @@ bool request_passes_quarantine(struct request *request)
 void request_linearize(struct request *request, request_fn next)
 {
     request->next = next;
-    if (request->is_stale || GW_PLANTED("local-read"))
+    if (request->is_stale || GW_INJECTED_BUG("local-read"))
         next(request);
     else if (request->control->is_halted)
         request_fail_no_quorum(request);
@@ -313,9 +313,9 @@ static void expire_waits(struct control *control, uint64_t now_ms)
 
 static void serve_read_index(struct control *control, struct member_forwarded *forwarded)
 {
-    if (!control_call(control, MEMBER_BARRIER, (struct slice){0}, 0, 0, control_answer_call,
-                      forwarded))
-        control_answer_index(control, forwarded, GW_NO_MEMORY, 0);
+    if (!control_call(control, MEMBER_BARRIER, (struct slice){0}, 0, 0,
+                      control_respond_call, forwarded))
+        control_respond_index(control, forwarded, GW_NO_MEMORY, 0);
 }
 
 static const struct peer_handler peer_handlers[] = {

@@ -15,20 +15,20 @@ static void pack_rights(struct buffer *out, const struct request *request)
     for (int kind = 0; kind < KIND_COUNT; kind++)
         if ((request->rights.kinds >> kind & 1) != 0)
             buffer_printf(&kinds, "%s%s", kinds.size == 0 ? "" : " ",
-                          kind_word((enum kind)kind));
-    pack_text(out, slice_from_string(admin_role_word(request->rights.role)));
+                          kind_key((enum kind)kind));
+    pack_text(out, slice_from_string(admin_role_name(request->rights.role)));
     pack_text(out, buffer_slice(&kinds));
     pack_text(out, request->source);
     buffer_deinit(&kinds);
 }
 
-static bool read_rights(struct wire *wire, struct request *request)
+static bool read_rights(struct unpack_reader *reader, struct request *request)
 {
     struct rbac *rights = &request->rights;
     struct slice role, kinds, word;
 
-    if (!wire_read_string(wire, &role) || !wire_read_string(wire, &kinds) ||
-        !wire_read_string(wire, &request->source))
+    if (!unpack_read_string(reader, &role) || !unpack_read_string(reader, &kinds) ||
+        !unpack_read_string(reader, &request->source))
         return false;
     rights->role = slice_equal(role, SLICE("admin"))      ? ADMIN_ADMIN
                    : slice_equal(role, SLICE("operator")) ? ADMIN_OPERATOR
@@ -64,15 +64,15 @@ bool request_decode(struct request *request, struct slice payload)
         &request->method,       &request->path,          &request->query,
         &request->if_match,     &request->if_none_match, &request->idempotency_key,
         &request->content_type, &request->actor,         &request->body};
-    struct wire wire;
+    struct unpack_reader reader;
     uint64_t is_from_format_6_gwctl = 0;
     size_t count;
 
-    wire_init(&wire, slice_from(payload, 1));
-    if (!wire_read_array(&wire, &count) || count < 9)
+    unpack_reader_init(&reader, slice_from(payload, 1));
+    if (!unpack_read_array(&reader, &count) || count < 9)
         return false;
     for (size_t i = 0; i < 9; i++) {
-        if (!wire_read_string(&wire, fields[i]) ||
+        if (!unpack_read_string(&reader, fields[i]) ||
             (i < 8 && fields[i]->size > HEAD_FIELD_MAX))
             return false;
     }
@@ -82,16 +82,16 @@ bool request_decode(struct request *request, struct slice payload)
     const uint64_t format = request->control->nodes.format;
     if (count == 9 && format != 0 && format < 5)
         request->rights = (struct rbac){ADMIN_ADMIN, RBAC_ALL_KINDS, ""};
-    else if (count < 12 || !read_rights(&wire, request))
+    else if (count < 12 || !read_rights(&reader, request))
         return false;
-    if (count > 12 && !wire_read_u64(&wire, &is_from_format_6_gwctl))
+    if (count > 12 && !unpack_read_u64(&reader, &is_from_format_6_gwctl))
         return false;
     request->is_from_format_6_gwctl = is_from_format_6_gwctl != 0;
     return request->body.size <= CONTROL_BODY_MAX;
 }
 
-void request_answer_encode(struct buffer *out, unsigned status, const char *etag,
-                           uint64_t revision, struct slice laggards, struct slice body)
+void request_response_encode(struct buffer *out, unsigned status, const char *etag,
+                             uint64_t revision, struct slice laggards, struct slice body)
 {
     pack_array(out, 5);
     pack_u64(out, status);
@@ -101,19 +101,21 @@ void request_answer_encode(struct buffer *out, unsigned status, const char *etag
     pack_text(out, laggards);
 }
 
-bool request_answer_decode(struct slice payload, struct request_answer *ret_answer)
+bool request_response_decode(struct slice payload, struct request_response *ret_response)
 {
-    struct request_answer answer = {0};
-    struct wire wire;
+    struct request_response response = {0};
+    struct unpack_reader reader;
     size_t count;
 
-    wire_init(&wire, payload);
-    if (!wire_read_array(&wire, &count) || count < 4 ||
-        !wire_read_u64(&wire, &answer.status) || !wire_read_string(&wire, &answer.etag) ||
-        !wire_read_u64(&wire, &answer.revision) || !wire_read_string(&wire, &answer.body) ||
-        (count > 4 && !wire_read_string(&wire, &answer.laggards)) ||
-        (answer.status != 0 && (answer.status < 200 || answer.status > 599)))
+    unpack_reader_init(&reader, payload);
+    if (!unpack_read_array(&reader, &count) || count < 4 ||
+        !unpack_read_u64(&reader, &response.status) ||
+        !unpack_read_string(&reader, &response.etag) ||
+        !unpack_read_u64(&reader, &response.revision) ||
+        !unpack_read_string(&reader, &response.body) ||
+        (count > 4 && !unpack_read_string(&reader, &response.laggards)) ||
+        (response.status != 0 && (response.status < 200 || response.status > 599)))
         return false;
-    *ret_answer = answer;
+    *ret_response = response;
     return true;
 }

@@ -31,14 +31,14 @@ static void reset_state(void)
 
 static void parse_state(void)
 {
-    struct wire wire;
+    struct unpack_reader reader;
     size_t count;
 
-    wire_init(&wire, buffer_slice(&saved.state));
-    if (!saved.state.failed && saved.state.size > 0 && wire_read_array(&wire, &count) &&
-        wire_read_bool(&wire, &saved.was_ready) &&
-        wire_read_u64(&wire, &saved.slow_start_ms))
-        saved.peers = wire.rest;
+    unpack_reader_init(&reader, buffer_slice(&saved.state));
+    if (!saved.state.failed && saved.state.size > 0 && unpack_read_array(&reader, &count) &&
+        unpack_read_bool(&reader, &saved.was_ready) &&
+        unpack_read_u64(&reader, &saved.slow_start_ms))
+        saved.peers = reader.rest;
 }
 
 void restart_save(const struct control *control, uint64_t slow_start_ms,
@@ -121,13 +121,13 @@ bool restart_knows_peers(void)
 struct slice restart_peer_status(uint64_t id)
 {
     struct slice status;
-    struct wire wire;
+    struct unpack_reader reader;
     uint64_t found;
 
     if (saved.peers.size == 0 || time_monotonic_ms() >= saved.until_ms)
         return SLICE("");
-    wire_init(&wire, saved.peers);
-    while (wire_read_u64(&wire, &found) && wire_read_string(&wire, &status))
+    unpack_reader_init(&reader, saved.peers);
+    while (unpack_read_u64(&reader, &found) && unpack_read_string(&reader, &status))
         if (found == id)
             return status;
     return SLICE("");
@@ -143,12 +143,12 @@ bool restart_is_peer_restarting(const struct control *control, uint64_t id)
 {
     const struct member_view *view = control->view;
     bool is_restarting = false;
-    struct wire wire;
+    struct unpack_reader reader;
 
     for (unsigned i = 0; view != NULL && i < view->peer_count; i++)
         if (view->peers[i].id == id &&
             control_now_ms(control) < view->peers[i].seen_ms + ABSENCE_MS)
-            return peer_status_find(control, id, SLICE("restarting"), &wire) &&
-                   wire_read_bool(&wire, &is_restarting) && is_restarting;
+            return peer_status_find(control, id, SLICE("restarting"), &reader) &&
+                   unpack_read_bool(&reader, &is_restarting) && is_restarting;
     return false;
 }

@@ -141,7 +141,7 @@ static void ended(void *owner, const struct discover_finding *finding)
     name->due_ms = now_ms + discover_wait_ms(name->min_ttl_ms, name->max_ttl_ms,
                                              finding->ttl_s, name->failures);
     /* A result that must be replicated does not count until it has been. */
-    bool is_told = dns_select_has_news(&name->accord, discover->role);
+    bool is_told = dns_select_has_unrecorded(&name->accord, discover->role);
     discover->has_news |= is_told || !name->is_answered;
     name->is_answered |= !is_told;
     const uint64_t due_ms = discover->has_news ? now_ms : name->due_ms;
@@ -353,8 +353,8 @@ const struct discover_counts *discover_counts(struct discover *discover)
             continue;
         counts->endpoints += name->accord.set.count;
         counts->alone += name->accord.is_own;
-        counts->unrecorded +=
-            name->accord.index == 0 && dns_select_has_news(&name->accord, discover->role);
+        counts->unrecorded += name->accord.index == 0 &&
+                              dns_select_has_unrecorded(&name->accord, discover->role);
         if (name->is_truncated && discover->role != DISCOVER_FOLLOWS &&
             (counts->truncated++ == 0 || strcmp(name->text, counts->truncated_name) < 0))
             counts->truncated_name = name->text;
@@ -413,31 +413,32 @@ void discover_agree(struct discover *discover, discover_agreed_fn agreed, void *
     schedule(discover);
 }
 
-void discover_look(struct discover *discover)
+void discover_update(struct discover *discover)
 {
     uint64_t now_ms = time_monotonic_ms();
 
     list_each (&discover->names, link) {
         struct name *name = container_of(link, struct name, link);
         unsigned before = name->accord.set.count;
-        if (dns_select_look(&name->accord, discover->role, now_ms))
+        if (dns_select_update(&name->accord, discover->role, now_ms))
             note_change(name, before, now_ms);
     }
     if (discover->has_news)
         schedule(discover);
 }
 
-void discover_each_news(struct discover *discover, discover_news_fn news, void *owner)
+void discover_each_unrecorded(struct discover *discover, discover_unrecorded_fn news,
+                              void *owner)
 {
     list_each (&discover->names, link) {
         const struct name *name = container_of(link, struct name, link);
-        if (name->is_wanted && dns_select_has_news(&name->accord, discover->role) &&
+        if (name->is_wanted && dns_select_has_unrecorded(&name->accord, discover->role) &&
             !news(owner, slice_from_string(name->text), name->is_srv, &name->accord.found))
             return;
     }
 }
 
-bool discover_ails(const struct discover *discover)
+bool discover_is_failing(const struct discover *discover)
 {
     return time_monotonic_ms() < discover->ails_until_ms;
 }

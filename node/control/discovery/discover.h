@@ -68,13 +68,14 @@ typedef uint64_t (*discover_agreed_fn)(void *owner, struct slice name, bool is_s
                                        struct discover_set *ret_set);
 void discover_agree(struct discover *discover, discover_agreed_fn agreed, void *owner);
 /* Call it periodically to expire local results. */
-void discover_look(struct discover *discover);
+void discover_update(struct discover *discover);
 /* Visits the results that are not replicated yet. Return false to stop. */
-typedef bool (*discover_news_fn)(void *owner, struct slice name, bool is_srv,
-                                 const struct discover_set *set);
-void discover_each_news(struct discover *discover, discover_news_fn news, void *owner);
+typedef bool (*discover_unrecorded_fn)(void *owner, struct slice name, bool is_srv,
+                                       const struct discover_set *set);
+void discover_each_unrecorded(struct discover *discover, discover_unrecorded_fn news,
+                              void *owner);
 /* Whether lookups have failed recently for a reason that may be local to this node. */
-bool discover_ails(const struct discover *discover);
+bool discover_is_failing(const struct discover *discover);
 /* The memory is freed when the handles close, so the loop must run once more. Accepts
  * NULL. */
 void discover_close(struct discover *discover);

@@ -33,7 +33,7 @@ bool dns_select_agree(struct dns_select *accord, enum discover_role role,
     return serve(accord, agreed, false);
 }
 
-bool dns_select_look(struct dns_select *accord, enum discover_role role, uint64_t now_ms)
+bool dns_select_update(struct dns_select *accord, enum discover_role role, uint64_t now_ms)
 {
     return role != DISCOVER_ALONE && accord->is_own && accord->index != 0 &&
            now_ms >= accord->own_until_ms && serve(accord, &accord->agreed, false);
@@ -48,7 +48,7 @@ void dns_select_turn(struct dns_select *accord, enum discover_role before,
         accord->has_found = false;
 }
 
-bool dns_select_has_news(const struct dns_select *accord, enum discover_role role)
+bool dns_select_has_unrecorded(const struct dns_select *accord, enum discover_role role)
 {
     return role == DISCOVER_RESOLVES && accord->has_found &&
            (accord->index == 0 || !discover_set_equal(&accord->found, &accord->agreed));

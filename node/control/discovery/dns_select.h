@@ -35,11 +35,11 @@ bool dns_select_find(struct dns_select *accord, enum discover_role role,
 bool dns_select_agree(struct dns_select *accord, enum discover_role role,
                       const struct discover_set *agreed, uint64_t index);
 /* Expires the result that was kept from when this node was alone. */
-bool dns_select_look(struct dns_select *accord, enum discover_role role, uint64_t now_ms);
+bool dns_select_update(struct dns_select *accord, enum discover_role role, uint64_t now_ms);
 
 void dns_select_turn(struct dns_select *accord, enum discover_role before,
                      enum discover_role role, uint64_t now_ms);
 /* Whether this node has a result that is not replicated and that it must report. */
-bool dns_select_has_news(const struct dns_select *accord, enum discover_role role);
+bool dns_select_has_unrecorded(const struct dns_select *accord, enum discover_role role);
 
 #endif

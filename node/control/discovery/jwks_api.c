@@ -10,20 +10,20 @@ static void jwks_list(struct request *request)
 {
     struct control *control = request->control;
     const struct resource *resource;
-    struct emit emit;
+    struct json_writer writer;
 
-    request_begin_own(request, &emit);
-    emit_key(&emit, "node");
-    emit_cstring(&emit, control->options.identity.name);
-    emit_key(&emit, "items");
-    emit_array(&emit);
+    request_begin_own(request, &writer);
+    json_write_key(&writer, "node");
+    json_write_cstring(&writer, control->options.identity.name);
+    json_write_key(&writer, "items");
+    json_write_array(&writer);
     if (control->visible != NULL)
         catalog_each(&control->visible->catalog, KIND_JWKS, resource)
         {
-            jwks_fetch_emit(control->jwks_fetch, resource, &emit);
+            jwks_fetch_emit(control->jwks_fetch, resource, &writer);
         }
-    emit_array_end(&emit);
-    emit_object_end(&emit);
+    json_write_array_end(&writer);
+    json_write_object_end(&writer);
     request_reply(request, 200, buffer_slice(&request->out));
 }
 
@@ -42,7 +42,7 @@ static void jwks_refresh(struct request *request)
                      "the keys of Jwks/%.*s are inline: there is nothing to fetch",
                      SLICE_ARG(name));
     } else {
-        events_tell_request(request);
+        events_record_request(request);
         request_reply_changed(request, true);
     }
 }

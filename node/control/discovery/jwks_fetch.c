@@ -510,45 +510,45 @@ const char *jwks_fetch_why_no_keys(const struct jwks_fetch *jwks_fetch, struct s
 }
 
 void jwks_fetch_emit_state(const struct jwks_fetch *jwks_fetch,
-                           const struct resource *resource, struct emit *emit)
+                           const struct resource *resource, struct json_writer *writer)
 {
     const struct issuer *issuer = followed(jwks_fetch, resource->name);
     const struct jwks *jwks = issuer == NULL ? NULL : issuer->jwks;
     char at[TIME_TEXT_SIZE] = "";
 
-    emit_text(emit, "issuer", resource->jwks->issuer);
-    emit_key(emit, "state");
-    emit_cstring(emit, issuer == NULL         ? "own"
-                       : jwks == NULL         ? "none"
-                       : issuer->failures > 0 ? "stale"
-                                              : "fresh");
-    emit_key(emit, "fetchedMs"); /* the age, not a timestamp */
+    json_write_text(writer, "issuer", resource->jwks->issuer);
+    json_write_key(writer, "state");
+    json_write_cstring(writer, issuer == NULL         ? "own"
+                               : jwks == NULL         ? "none"
+                               : issuer->failures > 0 ? "stale"
+                                                      : "fresh");
+    json_write_key(writer, "fetchedMs"); /* the age, not a timestamp */
     if (jwks == NULL)
-        emit_null(emit);
+        json_write_null(writer);
     else
-        emit_u64(emit, time_monotonic_ms() - issuer->fetched_ms);
+        json_write_u64(writer, time_monotonic_ms() - issuer->fetched_ms);
     if (jwks != NULL)
         time_format(time_wall_ms() - (time_monotonic_ms() - issuer->fetched_ms), at);
-    emit_text(emit, "fetchedAt", slice_from_string(at));
-    emit_key(emit, "why");
+    json_write_text(writer, "fetchedAt", slice_from_string(at));
+    json_write_key(writer, "why");
     if (issuer == NULL || issuer->failures == 0)
-        emit_null(emit);
+        json_write_null(writer);
     else
-        emit_cstring(emit, issuer->why);
-    emit_key(emit, "keys");
-    emit_array(emit);
+        json_write_cstring(writer, issuer->why);
+    json_write_key(writer, "keys");
+    json_write_array(writer);
     for (size_t i = 0; jwks != NULL && i < jwks->count; i++)
-        emit_string(emit, jwks->keys[i].kid);
-    emit_array_end(emit);
+        json_write_string(writer, jwks->keys[i].kid);
+    json_write_array_end(writer);
 }
 
 void jwks_fetch_emit(const struct jwks_fetch *jwks_fetch, const struct resource *resource,
-                     struct emit *emit)
+                     struct json_writer *writer)
 {
-    emit_object(emit);
-    emit_text(emit, "name", resource->name);
-    jwks_fetch_emit_state(jwks_fetch, resource, emit);
-    emit_object_end(emit);
+    json_write_object(writer);
+    json_write_text(writer, "name", resource->name);
+    jwks_fetch_emit_state(jwks_fetch, resource, writer);
+    json_write_object_end(writer);
 }
 
 /* ---- for a compile ---- */

@@ -32,13 +32,13 @@ struct jwks_fetch *jwks_fetch_open(uv_loop_t *loop, jwks_fetch_fn changed,
 void jwks_fetch_open_cache(struct jwks_fetch *jwks_fetch, const char *data_dir);
 /* Tracks exactly the Jwks resources of this catalog. NULL: none. */
 void jwks_fetch_follow(struct jwks_fetch *jwks_fetch, const struct catalog *catalog);
-struct emit;
+struct json_writer;
 /* Emits this node's state of a Jwks as an object. */
 void jwks_fetch_emit(const struct jwks_fetch *jwks_fetch, const struct resource *resource,
-                     struct emit *emit);
+                     struct json_writer *writer);
 /* The same keys without the name, into an object that is open. */
 void jwks_fetch_emit_state(const struct jwks_fetch *jwks_fetch,
-                           const struct resource *resource, struct emit *emit);
+                           const struct resource *resource, struct json_writer *writer);
 /* Why a runtime config has no keys for this Jwks. NULL during the first seconds of
  * fetching, and if keys have arrived since. Borrowed until the loop runs again. */
 const char *jwks_fetch_why_no_keys(const struct jwks_fetch *jwks_fetch, struct slice name);

@@ -23,16 +23,16 @@
 /* ---- leases and roles ---- */
 
 /* Returns whether this node can take a lease, as reported in its status. */
-static enum resolver_word resolver_word(const struct control *control)
+static enum resolver_availability resolver_availability(const struct control *control)
 {
     if (control->discover == NULL || control_is_witness(control))
         return RESOLVER_UNKNOWN;
-    return discover_ails(control->discover) ? RESOLVER_AILS : RESOLVER_CAN;
+    return discover_is_failing(control->discover) ? RESOLVER_AILS : RESOLVER_CAN;
 }
 
 static void lead(struct control *control)
 {
-    struct resolver_candidate candidates[MEMBER_PEERS];
+    struct resolver_candidate candidates[PEER_MAX];
     struct member_list list;
     size_t count = 0;
 
@@ -44,18 +44,18 @@ static void lead(struct control *control)
         candidates[count++] = (struct resolver_candidate){
             .id = line->id,
             .region = slice_from_string(line->node->region),
-            .can = line->is_reachable && !line->is_halted && !line->is_quarantined &&
-                   line->resolver != RESOLVER_UNKNOWN,
-            .ails = line->resolver == RESOLVER_AILS};
+            .is_eligible = line->is_reachable && !line->is_halted &&
+                           !line->is_quarantined && line->resolver != RESOLVER_UNKNOWN,
+            .is_failing = line->resolver == RESOLVER_AILS};
     }
-    if (resolver_leases_look(&resolver_state(control)->leases, candidates, count))
+    if (resolver_leases_update(&resolver_state(control)->leases, candidates, count))
         control_status_send(control);
 }
 
 static void follow(struct control *control)
 {
     struct resolver_leases *leases = &resolver_state(control)->leases;
-    struct wire wire;
+    struct unpack_reader reader;
     struct slice region;
     uint64_t node;
     size_t count;
@@ -63,11 +63,12 @@ static void follow(struct control *control)
     if (control_leader(control) == 0)
         return;
     leases->count = 0;
-    if (!leader_status_find(control, SLICE("resolvers"), &wire) ||
-        !wire_read_array(&wire, &count))
+    if (!leader_status_find(control, SLICE("resolvers"), &reader) ||
+        !unpack_read_array(&reader, &count))
         return;
-    for (; count > 1 && leases->count < REGIONS_MAX && wire_read_string(&wire, &region) &&
-           wire_read_u64(&wire, &node) && region.size < REGION_NAME_SIZE;
+    for (;
+         count > 1 && leases->count < REGIONS_MAX && unpack_read_string(&reader, &region) &&
+         unpack_read_u64(&reader, &node) && region.size < REGION_NAME_SIZE;
          count -= 2) {
         struct resolver_lease *lease = &leases->items[leases->count++];
         memcpy(lease->region, region.data, region.size);
@@ -81,7 +82,7 @@ static void resolver_pack(struct control *control, struct buffer *status)
     const struct resolver_leases *leases = &resolver_state(control)->leases;
 
     pack_text(status, SLICE("resolver"));
-    pack_u64(status, resolver_word(control));
+    pack_u64(status, resolver_availability(control));
     pack_text(status, SLICE("resolvers"));
     pack_array(status, 2 * (size_t)leases->count);
     for (uint32_t i = 0; i < leases->count; i++) {
@@ -208,7 +209,7 @@ static void on_report_done(struct control_call *call)
     control_call_free(call);
 }
 
-void resolver_tell(struct control *control)
+void resolver_report(struct control *control)
 {
     struct resolver_state *state = resolver_state(control);
     const struct node_entry *self = control_self(control);
@@ -221,7 +222,7 @@ void resolver_tell(struct control *control)
     batch.region = slice_from_string(self->region);
     buffer_init(&batch.items, 0);
     buffer_init(&payload, 0);
-    discover_each_news(control->discover, add_news, &batch);
+    discover_each_unrecorded(control->discover, add_news, &batch);
     if (batch.count > 0 && !batch.items.failed) {
         buffer_append_byte(&payload, PEER_RPC_RESOLVED_NAMES);
         pack_array(&payload, 2 * (size_t)batch.count);
@@ -251,8 +252,8 @@ static void resolver_tick(struct control *control)
         follow(control);
     take_role(control, control_now_ms(control));
     discover_allow_empty(control->discover, control->nodes.format >= DISCOVER_EMPTY_FORMAT);
-    discover_look(control->discover);
-    resolver_tell(control);
+    discover_update(control->discover);
+    resolver_report(control);
     if (control_is_leader(control))
         resolver_tidy(control);
 }
@@ -265,7 +266,7 @@ static void on_tick(struct control *control, uint64_t now_ms)
 
 static void describe_self(const struct control *control, struct member_line *line)
 {
-    line->resolver = resolver_word(control);
+    line->resolver = resolver_availability(control);
 }
 
 static struct control_module resolver_module = {

@@ -25,10 +25,10 @@ struct resolver_state {
     size_t tidied_nodes;
 };
 
-enum resolver_word { RESOLVER_UNKNOWN, RESOLVER_CAN, RESOLVER_AILS };
+enum resolver_availability { RESOLVER_UNKNOWN, RESOLVER_CAN, RESOLVER_AILS };
 
 /* Reports new results to the leader, if there are any. */
-void resolver_tell(struct control *control);
+void resolver_report(struct control *control);
 /* Reads the records again. Call it when the set of names changes. */
 void resolver_read(struct control *control);
 

@@ -24,13 +24,13 @@ static uint64_t choose(const struct resolver_candidate *candidates, size_t count
 
     for (size_t i = 0; i < count; i++) {
         const struct resolver_candidate *candidate = &candidates[i];
-        if (!candidate->can || !slice_equal(candidate->region, region))
+        if (!candidate->is_eligible || !slice_equal(candidate->region, region))
             continue;
         uint64_t rank = candidate->id == holder
                             ? UINT64_MAX
                             : hash_stable_seeded(region, candidate->id) >> 1;
-        if (best == NULL || (best->ails && !candidate->ails) ||
-            (best->ails == candidate->ails && rank > best_rank)) {
+        if (best == NULL || (best->is_failing && !candidate->is_failing) ||
+            (best->is_failing == candidate->is_failing && rank > best_rank)) {
             best = candidate;
             best_rank = rank;
         }
@@ -38,16 +38,17 @@ static uint64_t choose(const struct resolver_candidate *candidates, size_t count
     return best == NULL ? 0 : best->id;
 }
 
-bool resolver_leases_look(struct resolver_leases *leases,
-                          const struct resolver_candidate *candidates, size_t count)
+bool resolver_leases_update(struct resolver_leases *leases,
+                            const struct resolver_candidate *candidates, size_t count)
 {
     struct resolver_leases next = {.count = 0};
     bool is_changed = false;
 
     for (size_t i = 0; i < count; i++) {
         struct slice region = candidates[i].region;
-        if (!candidates[i].can || region.size == 0 || region.size >= REGION_NAME_SIZE ||
-            next.count == REGIONS_MAX || resolver_leases_of(&next, region) != 0)
+        if (!candidates[i].is_eligible || region.size == 0 ||
+            region.size >= REGION_NAME_SIZE || next.count == REGIONS_MAX ||
+            resolver_leases_of(&next, region) != 0)
             continue;
         struct resolver_lease *lease = &next.items[next.count++];
         uint64_t holder = resolver_leases_of(leases, region);

@@ -10,8 +10,8 @@
 struct resolver_candidate {
     uint64_t id;
     struct slice region;
-    bool can;  /* it is reachable, serves, and supports leases */
-    bool ails; /* its lookups have failed recently */
+    bool is_eligible; /* it is reachable, serves, and supports leases */
+    bool is_failing;  /* its lookups have failed recently */
 };
 
 struct resolver_leases {
@@ -23,8 +23,8 @@ struct resolver_leases {
 };
 
 /* Updates the leases. Returns whether any of them moved. */
-bool resolver_leases_look(struct resolver_leases *leases,
-                          const struct resolver_candidate *candidates, size_t count);
+bool resolver_leases_update(struct resolver_leases *leases,
+                            const struct resolver_candidate *candidates, size_t count);
 /* Returns the id of the lease holder, or 0 if there is none. */
 uint64_t resolver_leases_of(const struct resolver_leases *leases, struct slice region);
 

@@ -98,7 +98,7 @@ static void answer(struct control *control, struct member_forwarded *forwarded,
     buffer_init(&out, 64);
     pack_array(&out, 1);
     pack_u64(&out, (uint64_t)result);
-    control_answer(control, forwarded, buffer_slice(&out));
+    control_respond(control, forwarded, buffer_slice(&out));
     buffer_deinit(&out);
 }
 

@@ -10,15 +10,15 @@
 static void doctor_get(struct request *request)
 {
     struct findings *findings = findings_collect(request->control);
-    struct emit emit;
+    struct json_writer writer;
 
     if (findings == NULL) {
         request_fail(request, GW_NO_MEMORY, "collect the findings");
         return;
     }
-    request_begin_own(request, &emit);
-    findings_emit(&emit, findings);
-    emit_object_end(&emit);
+    request_begin_own(request, &writer);
+    findings_emit(&writer, findings);
+    json_write_object_end(&writer);
     free(findings);
     request_reply(request, 200, buffer_slice(&request->out));
 }

@@ -18,7 +18,8 @@
 
 static_assert(CONFIG_REGIONS_MAX == REGIONS_MAX, "every Region has a record");
 static_assert(CONFIG_RAMP_STEPS_MAX == RULES_STEPS_MAX, "every step of a ramp is used");
-static_assert(CONFIG_SRV_LISTENERS_MAX == CHART_PORTS, "the warning names the real limit");
+static_assert(CONFIG_SRV_LISTENERS_MAX == NODE_TABLE_PORTS,
+              "the warning names the real limit");
 static_assert(3 * CONFIG_ANOMALY_ROUTES_MAX <= ROUTE_STATS_MAX,
               "probe sequences stay short");
 
@@ -82,11 +83,12 @@ static void check_entry_addresses(struct findings *findings)
 
     for (size_t i = 0; i < entry->address_count; i++)
         ip6_count += slice_find_byte(entry->addresses[i], ':') != SIZE_MAX;
-    if (ip6_count > CHART_ADDRESSES || entry->address_count - ip6_count > CHART_ADDRESSES)
+    if (ip6_count > NODE_TABLE_ADDRESSES ||
+        entry->address_count - ip6_count > NODE_TABLE_ADDRESSES)
         findings_add(findings, SEVERITY_WARNING, "config_over_limit", "entry.addresses",
                      "shorten the list in gwd.yaml",
                      "only the first %d addresses of each family are announced",
-                     CHART_ADDRESSES);
+                     NODE_TABLE_ADDRESSES);
 }
 
 static void check_region_names(struct findings *findings)

@@ -50,12 +50,12 @@ void doctor_check_maintenance(struct findings *findings)
     struct txn *txn;
     char name[SEAL_NAME_SIZE];
 
-    if (control->nodes.format != 0 && control->nodes.format < format_spoken)
+    if (control->nodes.format != 0 && control->nodes.format < format_supported)
         findings_add(findings, SEVERITY_NOTICE, "upgrade_not_finalized", "cluster",
                      "gwctl cluster upgrade finalize",
                      "the stored format is %llu, and this version supports format %llu",
                      (unsigned long long)control->nodes.format,
-                     (unsigned long long)format_spoken);
+                     (unsigned long long)format_supported);
     if (env_begin_read(control->env, &txn) != GW_OK)
         return;
     check_drills(findings, txn);

@@ -29,7 +29,7 @@ static void check_capacity(struct findings *findings, const struct region_act *a
     char next[200];
 
     for (uint32_t i = 0; i < act->observation_count; i++) {
-        const struct region_observation *other = &act->sights[i];
+        const struct region_observation *other = &act->observations[i];
         load += other->load;
         if (other == observation || !has_gateways(findings, other->name))
             continue;
@@ -99,8 +99,8 @@ static void check_votes(struct findings *findings, const struct region_act *act,
             list->lines[i].is_voter && list->lines[i].node != NULL &&
             slice_equal(slice_from_string(list->lines[i].node->region), observation->name);
     for (uint32_t i = 0; i < act->observation_count; i++)
-        has_others |=
-            &act->sights[i] != observation && has_gateways(findings, act->sights[i].name);
+        has_others |= &act->observations[i] != observation &&
+                      has_gateways(findings, act->observations[i].name);
     if (has_others && votes > 1 && 2 * votes > list->voters)
         findings_add(findings, SEVERITY_WARNING, "region_holds_majority", object,
                      "gwctl cluster demote NODE for nodes in this region, or join nodes in "
@@ -128,7 +128,7 @@ void doctor_check_regions(struct findings *findings)
             act->rules.is_auto ? "a partition between them is treated as a lost region"
                                : "a lost region is not evacuated automatically");
     for (uint32_t i = 0; i < act->observation_count; i++) {
-        const struct region_observation *observation = &act->sights[i];
+        const struct region_observation *observation = &act->observations[i];
         const struct region *region =
             regions_find(&region_state(control)->decided, observation->name);
         char object[80], next[160];

@@ -29,7 +29,7 @@ static void add_problem(struct findings *findings, const struct resource *resour
 
     snprintf(object, sizeof object, "%.*s", SLICE_ARG(resource->key));
     snprintf(next, sizeof next, "%.*s%sgwctl edit %s %.*s", SLICE_ARG(problem->hint),
-             problem->hint.size > 0 ? "; " : "", kind_word(resource->kind),
+             problem->hint.size > 0 ? "; " : "", kind_key(resource->kind),
              SLICE_ARG(resource->name));
     const struct slice text = slice_from(problem->message, problem->object.size);
     findings_add(findings, SEVERITY_WARNING,

@@ -16,7 +16,7 @@
 #define REUSE_FACTOR       50
 #define REUSE_MAX_US       900000
 
-_Static_assert(MEMBER_PEERS <= 64, "a finding has one bit for each member");
+_Static_assert(PEER_MAX <= 64, "a finding has one bit for each member");
 
 static void run_cluster_checks(struct findings *findings)
 {
@@ -110,11 +110,11 @@ static void findings_pack(struct control *control, struct buffer *status)
     buffer_deinit(&items);
 }
 
-static bool read_text(struct wire *wire, char *out, size_t size)
+static bool read_text(struct unpack_reader *reader, char *out, size_t size)
 {
     struct slice text;
 
-    if (!wire_read_string(wire, &text))
+    if (!unpack_read_string(reader, &text))
         return false;
     snprintf(out, size, "%.*s", SLICE_ARG(text));
     return true;
@@ -124,21 +124,21 @@ static void add_reported(struct findings *findings, uint64_t node_id)
 {
     struct finding finding = {.reporters = findings->reporter};
     uint64_t more, severity;
-    struct wire wire;
+    struct unpack_reader reader;
     size_t count;
 
-    if (!peer_status_find(findings->control, node_id, SLICE(STATUS_KEY), &wire) ||
-        !wire_open_array(&wire, 2) || !wire_read_u64(&wire, &more) ||
-        !wire_read_array(&wire, &count))
+    if (!peer_status_find(findings->control, node_id, SLICE(STATUS_KEY), &reader) ||
+        !unpack_open_array(&reader, 2) || !unpack_read_u64(&reader, &more) ||
+        !unpack_read_array(&reader, &count))
         return;
     findings->more += more;
     for (; count > 0; count--) {
-        if (!wire_open_array(&wire, FIELDS_PER_FINDING) ||
-            !wire_read_u64(&wire, &severity) || severity >= SEVERITY_COUNT ||
-            !read_text(&wire, finding.condition, sizeof finding.condition) ||
-            !read_text(&wire, finding.object, sizeof finding.object) ||
-            !read_text(&wire, finding.fact, sizeof finding.fact) ||
-            !read_text(&wire, finding.next, sizeof finding.next))
+        if (!unpack_open_array(&reader, FIELDS_PER_FINDING) ||
+            !unpack_read_u64(&reader, &severity) || severity >= SEVERITY_COUNT ||
+            !read_text(&reader, finding.condition, sizeof finding.condition) ||
+            !read_text(&reader, finding.object, sizeof finding.object) ||
+            !read_text(&reader, finding.fact, sizeof finding.fact) ||
+            !read_text(&reader, finding.next, sizeof finding.next))
             return;
         finding.severity = (enum severity)severity;
         findings_insert(findings, &finding);
@@ -198,34 +198,34 @@ const char *findings_severity_name(enum severity severity)
     return names[severity];
 }
 
-static void emit_finding(struct emit *emit, const struct findings *findings,
+static void emit_finding(struct json_writer *writer, const struct findings *findings,
                          const struct finding *finding)
 {
-    emit_object(emit);
-    emit_text(emit, "severity",
-              slice_from_string(findings_severity_name(finding->severity)));
-    emit_text(emit, "object", slice_from_string(finding->object));
-    emit_text(emit, "fact", slice_from_string(finding->fact));
-    emit_text(emit, "next", slice_from_string(finding->next));
-    emit_text(emit, "condition", slice_from_string(finding->condition));
-    emit_key(emit, "nodes");
-    emit_array(emit);
+    json_write_object(writer);
+    json_write_text(writer, "severity",
+                    slice_from_string(findings_severity_name(finding->severity)));
+    json_write_text(writer, "object", slice_from_string(finding->object));
+    json_write_text(writer, "fact", slice_from_string(finding->fact));
+    json_write_text(writer, "next", slice_from_string(finding->next));
+    json_write_text(writer, "condition", slice_from_string(finding->condition));
+    json_write_key(writer, "nodes");
+    json_write_array(writer);
     for (size_t i = 0; i < findings->members.count; i++)
         if ((finding->reporters >> i & 1) != 0 && findings->members.lines[i].node != NULL)
-            emit_cstring(emit, findings->members.lines[i].node->name);
-    emit_array_end(emit);
-    emit_object_end(emit);
+            json_write_cstring(writer, findings->members.lines[i].node->name);
+    json_write_array_end(writer);
+    json_write_object_end(writer);
 }
 
-void findings_emit(struct emit *emit, const struct findings *findings)
+void findings_emit(struct json_writer *writer, const struct findings *findings)
 {
-    emit_key(emit, "findings");
-    emit_array(emit);
+    json_write_key(writer, "findings");
+    json_write_array(writer);
     for (size_t i = 0; i < findings->count; i++)
-        emit_finding(emit, findings, &findings->items[i]);
-    emit_array_end(emit);
-    emit_key(emit, "more");
-    emit_u64(emit, findings->more);
+        emit_finding(writer, findings, &findings->items[i]);
+    json_write_array_end(writer);
+    json_write_key(writer, "more");
+    json_write_u64(writer, findings->more);
 }
 
 static void on_deinit(struct control *control)

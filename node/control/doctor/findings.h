@@ -21,7 +21,7 @@ const char *findings_health(const struct findings *findings);
 /* Appends the metric gw_finding in the Prometheus text format. */
 void findings_render_metric(struct control *control, struct buffer *out);
 /* Emits the keys "findings" and "more". */
-void findings_emit(struct emit *emit, const struct findings *findings);
+void findings_emit(struct json_writer *writer, const struct findings *findings);
 
 #define CLUSTER_CHECK(function) void function(struct findings *findings);
 #define NODE_CHECK(function)    void function(struct findings *findings);

@@ -12,13 +12,13 @@
 struct control;
 struct control_call;
 struct request;
-struct drilling; /* a drill that this node runs */
+struct drill_run; /* a drill that this node runs */
 
 struct drill_state {
-    struct drilling *drilling; /* owned; NULL: none */
-    uintptr_t count;           /* drills started on this node */
-    bool is_broken;            /* a drill on any node is injecting failures */
-    bool is_ending;            /* the leader is ending a drill whose runner is lost */
+    struct drill_run *drill_run; /* owned; NULL: none */
+    uintptr_t count;             /* drills started on this node */
+    bool is_broken;              /* a drill on any node is injecting failures */
+    bool is_ending;              /* the leader is ending a drill whose runner is lost */
     struct drill_history history;
 };
 
@@ -37,13 +37,13 @@ bool drill_plan(struct request *request, enum drill_kind kind, struct slice regi
 /* Starts the drill. Responds to the request when the cluster has committed the start. */
 void drill_start(struct request *request, const struct drill_plan *plan);
 /* Sends the act to the leader, from any node. `done` reads the result with
- * drill_answered(). */
+ * drill_read_reply(). */
 bool drill_send(struct control *control, const struct drill_act *act,
                 void (*done)(struct control_call *call), void *owner);
-enum result drill_answered(const struct control_call *call, struct slice *ret_text);
+enum result drill_read_reply(const struct control_call *call, struct slice *ret_text);
 bool drill_runs_here(const struct control *control, struct slice id);
 /* Records that a client has just polled the drill. */
-void drill_heard(struct control *control, struct slice id);
+void drill_note_poll(struct control *control, struct slice id);
 
 /* Returns the module's state. */
 struct drill_state *drill_state(const struct control *control);

@@ -13,9 +13,9 @@
 #define STALL_MS      4000 /* per write: far more than a leader may take */
 #define ENDPOINTS_MAX 16   /* every node arms each of them */
 
-_Static_assert(MEMBER_PEERS / 2 * (MEMBER_PEERS - MEMBER_PEERS / 2) <= DRILL_FAULTS_MAX,
+_Static_assert(PEER_MAX / 2 * (PEER_MAX - PEER_MAX / 2) <= DRILL_FAULTS_MAX,
                "a drill has room for the links of any cut");
-_Static_assert(FAULTS_MAX + MEMBER_PEERS <= FAULTS_ARMED_MAX &&
+_Static_assert(FAULTS_MAX + PEER_MAX <= FAULTS_ARMED_MAX &&
                    FAULTS_MAX + ENDPOINTS_MAX <= FAULTS_ARMED_MAX,
                "a node has room for its part of a drill, beside faults made by hand");
 
@@ -23,8 +23,8 @@ struct planning {
     struct request *request;
     struct drill_plan *plan;
     struct member_list list;
-    bool is_out[MEMBER_PEERS]; /* by index in the list: cut off or slowed down */
-    size_t fault_count;        /* including those over the capacity */
+    bool is_out[PEER_MAX]; /* by index in the list: cut off or slowed down */
+    size_t fault_count;    /* including those over the capacity */
 };
 
 static bool refuse(struct planning *planning, enum result why, const char *text)

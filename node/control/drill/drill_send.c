@@ -69,11 +69,11 @@ bool drill_send(struct control *control, const struct drill_act *act, control_ca
     return is_sent;
 }
 
-enum result drill_answered(const struct control_call *call, struct slice *ret_text)
+enum result drill_read_reply(const struct control_call *call, struct slice *ret_text)
 {
-    const struct member_call *member = &call->member;
+    const struct member_request *member = &call->member;
     struct command_detail detail;
-    struct wire wire;
+    struct unpack_reader reader;
     uint64_t word;
 
     *ret_text = slice_from_string(result_text(member->result));
@@ -85,9 +85,9 @@ enum result drill_answered(const struct control_call *call, struct slice *ret_te
     }
     if (member->result != GW_OK)
         return member->result;
-    wire_init(&wire, buffer_slice(&member->reply));
-    return wire_open_array(&wire, 2) && wire_read_u64(&wire, &word) &&
-                   word < GW_RESULT_COUNT && wire_read_string(&wire, ret_text)
+    unpack_reader_init(&reader, buffer_slice(&member->reply));
+    return unpack_open_array(&reader, 2) && unpack_read_u64(&reader, &word) &&
+                   word < GW_RESULT_COUNT && unpack_read_string(&reader, ret_text)
                ? (enum result)word
                : GW_MALFORMED;
 }
@@ -103,14 +103,14 @@ static void answer(struct control *control, struct member_forwarded *forwarded,
     pack_array(&out, 2);
     pack_u64(&out, (uint64_t)result);
     pack_text(&out, text);
-    control_answer(control, forwarded, buffer_slice(&out));
+    control_respond(control, forwarded, buffer_slice(&out));
     buffer_deinit(&out);
 }
 
 static void proposed(struct control_call *call)
 {
     struct slice text;
-    enum result result = drill_answered(call, &text);
+    enum result result = drill_read_reply(call, &text);
 
     answer(call->control, call->owner, result, text);
     control_call_free(call);

@@ -58,15 +58,15 @@ static void pack_history(struct control *control, uint64_t length_ms, struct buf
 static void drill_history_serve(struct control *control, struct member_forwarded *forwarded)
 {
     struct buffer out;
-    struct wire wire;
+    struct unpack_reader reader;
     uint64_t length_ms;
 
     buffer_init(&out, 0);
-    wire_init(&wire, slice_from(buffer_slice(&forwarded->payload), 1));
-    if (wire_read_u64(&wire, &length_ms))
+    unpack_reader_init(&reader, slice_from(buffer_slice(&forwarded->payload), 1));
+    if (unpack_read_u64(&reader, &length_ms))
         pack_history(control, length_ms, &out);
-    control_answer(control, forwarded,
-                   out.failed ? (struct slice){NULL, 0} : buffer_slice(&out));
+    control_respond(control, forwarded,
+                    out.failed ? (struct slice){NULL, 0} : buffer_slice(&out));
     buffer_deinit(&out);
 }
 
@@ -83,7 +83,7 @@ struct drill_traffic {
     struct control *control;
     unsigned references; /* the drill's, and one for each request in flight */
     uint64_t fetched_ms;
-    struct node_history nodes[MEMBER_PEERS];
+    struct node_history nodes[PEER_MAX];
 };
 
 struct drill_traffic *drill_traffic_new(struct control *control)
@@ -94,7 +94,7 @@ struct drill_traffic *drill_traffic_new(struct control *control)
         return NULL;
     traffic->control = control;
     traffic->references = 1;
-    for (size_t i = 0; i < MEMBER_PEERS; i++) {
+    for (size_t i = 0; i < PEER_MAX; i++) {
         traffic->nodes[i].traffic = traffic;
         buffer_init(&traffic->nodes[i].packed, 0);
     }
@@ -105,17 +105,17 @@ void drill_traffic_free(struct drill_traffic *traffic)
 {
     if (traffic == NULL || --traffic->references > 0)
         return;
-    for (size_t i = 0; i < MEMBER_PEERS; i++)
+    for (size_t i = 0; i < PEER_MAX; i++)
         buffer_deinit(&traffic->nodes[i].packed);
     free(traffic);
 }
 
-/* The node's entry, or else an unused one. MEMBER_PEERS: all are taken by other nodes. */
+/* The node's entry, or else an unused one. PEER_MAX: all are taken by other nodes. */
 static size_t find_node(const struct drill_traffic *traffic, uint64_t id)
 {
     size_t i = 0;
 
-    while (i < MEMBER_PEERS && traffic->nodes[i].id != id && traffic->nodes[i].id != 0)
+    while (i < PEER_MAX && traffic->nodes[i].id != id && traffic->nodes[i].id != 0)
         i++;
     return i;
 }
@@ -139,7 +139,7 @@ static void fetch(struct drill_traffic *traffic, uint64_t id, uint64_t length_ms
     const size_t index = find_node(traffic, id);
     struct buffer payload;
 
-    if (index == MEMBER_PEERS)
+    if (index == PEER_MAX)
         return;
     struct node_history *node = &traffic->nodes[index];
     node->id = id;
@@ -163,17 +163,17 @@ static void fetch(struct drill_traffic *traffic, uint64_t id, uint64_t length_ms
 static void add_to_timeline(const struct node_history *node, uint64_t begun_ms,
                             struct drill_timeline *timeline)
 {
-    struct wire wire;
+    struct unpack_reader reader;
     uint64_t age_ms, requests, failures;
     size_t count;
 
-    wire_init(&wire, buffer_slice(&node->packed));
-    if (!wire_read_array(&wire, &count) || !wire_read_u64(&wire, &age_ms) ||
+    unpack_reader_init(&reader, buffer_slice(&node->packed));
+    if (!unpack_read_array(&reader, &count) || !unpack_read_u64(&reader, &age_ms) ||
         age_ms > node->received_ms)
         return;
     for (uint64_t end_ms = node->received_ms - age_ms + FAILURE_SLOT_MS;
-         end_ms > begun_ms && wire_read_u64(&wire, &requests) &&
-         wire_read_u64(&wire, &failures);
+         end_ms > begun_ms && unpack_read_u64(&reader, &requests) &&
+         unpack_read_u64(&reader, &failures);
          end_ms -= FAILURE_SLOT_MS) {
         const uint64_t index = (end_ms - begun_ms - 1) / FAILURE_SLOT_MS;
         struct drill_sample *sample =
@@ -197,7 +197,7 @@ void drill_traffic_collect(struct drill_traffic *traffic, const struct member_li
     for (uint64_t at_ms = begun_ms + FAILURE_SLOT_MS; at_ms <= traffic->fetched_ms;
          at_ms += FAILURE_SLOT_MS)
         drill_timeline_add(timeline, &(struct drill_sample){.at_ms = at_ms});
-    for (size_t i = 0; timeline->count > 0 && i < MEMBER_PEERS; i++)
+    for (size_t i = 0; timeline->count > 0 && i < PEER_MAX; i++)
         add_to_timeline(&traffic->nodes[i], begun_ms, timeline);
 }
 
@@ -206,7 +206,7 @@ bool drill_traffic_is_complete(const struct drill_traffic *traffic,
 {
     for (size_t i = 0; i < list->count; i++) {
         const size_t index = find_node(traffic, list->lines[i].id);
-        if (index < MEMBER_PEERS && traffic->nodes[index].received_ms < at_ms)
+        if (index < PEER_MAX && traffic->nodes[index].received_ms < at_ms)
             return false;
     }
     return true;

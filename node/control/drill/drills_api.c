@@ -17,56 +17,56 @@
 #define FOR_MIN_MS 1000
 #define REPORT_MS  60000 /* no report is expected this long after the end */
 
-static const struct form drill_form = {
-    .fields = {{"kind", FORM_TEXT, .is_required = true,
+static const struct body_fields drill_form = {
+    .fields = {{"kind", BODY_FIELD_TEXT, .is_required = true,
                 .values =
                     "evacuate partition oneway kill-leader disk-stall blackhole restore"},
-               {"region", FORM_TEXT, "The target of the drill."},
-               {"for", FORM_TEXT, "The duration, from 1s to 10m."},
-               {"dryRun", FORM_FLAG, "Return the plan without running it."},
-               {"detach", FORM_FLAG, "Keep running when no client polls the drill."}},
+               {"region", BODY_FIELD_TEXT, "The target of the drill."},
+               {"for", BODY_FIELD_TEXT, "The duration, from 1s to 10m."},
+               {"dryRun", BODY_FIELD_FLAG, "Return the plan without running it."},
+               {"detach", BODY_FIELD_FLAG, "Keep running when no client polls the drill."}},
     .refusal = GW_INVALID};
 
 /* ---- reads ---- */
 
-static void emit_known(struct emit *emit, const char *key, uint64_t value)
+static void emit_known(struct json_writer *writer, const char *key, uint64_t value)
 {
-    emit_key(emit, key);
+    json_write_key(writer, key);
     if (value != DRILL_UNKNOWN)
-        emit_u64(emit, value);
+        json_write_u64(writer, value);
     else
-        emit_null(emit);
+        json_write_null(writer);
 }
 
-static void emit_report(struct emit *emit, const struct drill_record *drill)
+static void emit_report(struct json_writer *writer, const struct drill_record *drill)
 {
     const struct drill_report *report = &drill->report;
     const char *missed =
         drill_missed(drill->kind, drill->end, drill->ended_ms - drill->begun_ms, report);
 
-    emit_key(emit, "report");
+    json_write_key(writer, "report");
     if (!drill->has_report) {
-        emit_null(emit);
+        json_write_null(writer);
         return;
     }
-    emit_object(emit);
-    emit_key(emit, "met");
-    emit_bool(emit, missed == NULL);
-    emit_key(emit, "missed");
+    json_write_object(writer);
+    json_write_key(writer, "met");
+    json_write_bool(writer, missed == NULL);
+    json_write_key(writer, "missed");
     if (missed == NULL)
-        emit_null(emit);
+        json_write_null(writer);
     else
-        emit_cstring(emit, missed);
-    emit_known(emit, "rtoMs", report->recovery_ms);
-    emit_known(emit, "rpo", report->missing);
-    emit_known(emit, "acknowledged", report->acknowledged);
-    emit_known(emit, "silenceMs", report->silence_ms);
-    emit_known(emit, "agreementMs", report->agreement_ms);
-    emit_known(emit, "requests", report->requests);
-    emit_known(emit, "lost", report->lost);
-    emit_known(emit, "probes", report->probes);
-    emit_known(emit, "restoreMs", report->restore_ms);
-    emit_object_end(emit);
+        json_write_cstring(writer, missed);
+    emit_known(writer, "rtoMs", report->recovery_ms);
+    emit_known(writer, "rpo", report->missing);
+    emit_known(writer, "acknowledged", report->acknowledged);
+    emit_known(writer, "silenceMs", report->silence_ms);
+    emit_known(writer, "agreementMs", report->agreement_ms);
+    emit_known(writer, "requests", report->requests);
+    emit_known(writer, "lost", report->lost);
+    emit_known(writer, "probes", report->probes);
+    emit_known(writer, "restoreMs", report->restore_ms);
+    json_write_object_end(writer);
 }
 
 /* "settling": waiting for recovery from the injected failures. "lost": the node that ran
@@ -95,40 +95,40 @@ static uint64_t lasted_ms(const struct drill_record *drill)
                : by_log_ms;
 }
 
-static void emit_drill(struct emit *emit, const struct control *control, struct slice id,
-                       const struct drill_record *drill)
+static void emit_drill(struct json_writer *writer, const struct control *control,
+                       struct slice id, const struct drill_record *drill)
 {
     char at[TIME_TEXT_SIZE];
     bool runs = drill->end == DRILL_GOES_ON;
 
     time_format(drill->begun_wall_ms, at);
-    emit_object(emit);
-    emit_key(emit, "id");
-    emit_string(emit, id);
-    emit_key(emit, "kind");
-    emit_cstring(emit, drill_kind_name(drill->kind));
-    emit_key(emit, "target");
-    emit_string(emit, drill->target);
-    emit_key(emit, "state");
-    emit_cstring(emit, state_of(control, drill));
-    emit_key(emit, "end");
+    json_write_object(writer);
+    json_write_key(writer, "id");
+    json_write_string(writer, id);
+    json_write_key(writer, "kind");
+    json_write_cstring(writer, drill_kind_name(drill->kind));
+    json_write_key(writer, "target");
+    json_write_string(writer, drill->target);
+    json_write_key(writer, "state");
+    json_write_cstring(writer, state_of(control, drill));
+    json_write_key(writer, "end");
     if (runs)
-        emit_null(emit);
+        json_write_null(writer);
     else
-        emit_cstring(emit, drill_end_name(drill->end));
-    emit_key(emit, "at");
-    emit_cstring(emit, at);
-    emit_key(emit, "forMs");
-    emit_u64(emit, drill->for_ms);
-    emit_key(emit, "lastedMs");
+        json_write_cstring(writer, drill_end_name(drill->end));
+    json_write_key(writer, "at");
+    json_write_cstring(writer, at);
+    json_write_key(writer, "forMs");
+    json_write_u64(writer, drill->for_ms);
+    json_write_key(writer, "lastedMs");
     if (runs)
-        emit_null(emit);
+        json_write_null(writer);
     else
-        emit_u64(emit, lasted_ms(drill));
-    emit_key(emit, "by");
-    emit_string(emit, drill->actor);
-    emit_report(emit, drill);
-    emit_object_end(emit);
+        json_write_u64(writer, lasted_ms(drill));
+    json_write_key(writer, "by");
+    json_write_string(writer, drill->actor);
+    emit_report(writer, drill);
+    json_write_object_end(writer);
 }
 
 struct item {
@@ -167,7 +167,7 @@ static void reply_with_drills(struct request *request, struct slice only)
 {
     struct control *control = request->control;
     struct listing *listing = calloc(1, sizeof *listing);
-    struct emit emit;
+    struct json_writer writer;
     struct txn *txn;
 
     if (listing == NULL || env_begin_read(control->env, &txn) != GW_OK) {
@@ -179,27 +179,27 @@ static void reply_with_drills(struct request *request, struct slice only)
     record_walk(txn, DRILL_PREFIX, take, listing);
     qsort(listing->items, listing->count, sizeof listing->items[0], newest_first);
     if (only.size == 0) {
-        request_begin_own(request, &emit);
-        emit_key(&emit, "drills");
-        emit_array(&emit);
+        request_begin_own(request, &writer);
+        json_write_key(&writer, "drills");
+        json_write_array(&writer);
     } else {
         request->is_stale = control_leader(control) == 0;
-        emit_init(&emit, &request->out, false);
+        json_writer_init(&writer, &request->out, false);
     }
     for (size_t i = 0; i < listing->count; i++)
-        emit_drill(&emit, control, listing->items[i].id, &listing->items[i].drill);
+        emit_drill(&writer, control, listing->items[i].id, &listing->items[i].drill);
     /* The leader's reply that the drill has started may arrive before its log entry. */
     bool is_early = listing->count == 0 && drill_runs_here(control, only);
     if (only.size == 0) {
-        emit_array_end(&emit);
-        emit_object_end(&emit);
+        json_write_array_end(&writer);
+        json_write_object_end(&writer);
     } else if (is_early) {
-        emit_object(&emit);
-        emit_key(&emit, "id");
-        emit_string(&emit, only);
-        emit_key(&emit, "state");
-        emit_cstring(&emit, "running");
-        emit_object_end(&emit);
+        json_write_object(&writer);
+        json_write_key(&writer, "id");
+        json_write_string(&writer, only);
+        json_write_key(&writer, "state");
+        json_write_cstring(&writer, "running");
+        json_write_object_end(&writer);
     }
     txn_abort(txn);
     if (only.size > 0 && listing->count == 0 && !is_early)
@@ -218,7 +218,7 @@ static void drills_list(struct request *request)
 static void drills_get(struct request *request)
 {
     if (request_flag(request, "wait"))
-        drill_heard(request->control, request->parts[2]);
+        drill_note_poll(request->control, request->parts[2]);
     reply_with_drills(request, request->parts[2]);
 }
 
@@ -226,23 +226,23 @@ static void drills_get(struct request *request)
 
 static void reply_with_plan(struct request *request, const struct drill_plan *plan)
 {
-    struct emit emit;
+    struct json_writer writer;
 
-    emit_init(&emit, &request->out, false);
-    emit_object(&emit);
-    emit_key(&emit, "id");
-    emit_null(&emit);
-    emit_key(&emit, "kind");
-    emit_cstring(&emit, drill_kind_name(plan->act.begin.kind));
-    emit_key(&emit, "target");
-    emit_string(&emit, plan->act.begin.target);
-    emit_key(&emit, "forMs");
-    emit_u64(&emit, plan->act.begin.for_ms);
-    emit_key(&emit, "faults");
-    emit_u64(&emit, plan->act.fault_count);
-    emit_key(&emit, "handOver");
-    emit_bool(&emit, plan->must_hand_over);
-    emit_object_end(&emit);
+    json_writer_init(&writer, &request->out, false);
+    json_write_object(&writer);
+    json_write_key(&writer, "id");
+    json_write_null(&writer);
+    json_write_key(&writer, "kind");
+    json_write_cstring(&writer, drill_kind_name(plan->act.begin.kind));
+    json_write_key(&writer, "target");
+    json_write_string(&writer, plan->act.begin.target);
+    json_write_key(&writer, "forMs");
+    json_write_u64(&writer, plan->act.begin.for_ms);
+    json_write_key(&writer, "faults");
+    json_write_u64(&writer, plan->act.fault_count);
+    json_write_key(&writer, "handOver");
+    json_write_bool(&writer, plan->must_hand_over);
+    json_write_object_end(&writer);
     request_reply(request, 200, buffer_slice(&request->out));
 }
 
@@ -282,7 +282,7 @@ static void aborted(struct control_call *call)
 {
     struct request *request = call->owner;
     struct slice text;
-    enum result result = drill_answered(call, &text);
+    enum result result = drill_read_reply(call, &text);
 
     if (result == GW_OK)
         request_reply_changed(request, true);

@@ -9,46 +9,48 @@
 #include "node/control/publish/publish.h"
 #include "raft/fsm/system.h"
 
-static const struct form fault_form = {
-    .fields = {{"kind", FORM_TEXT, .is_required = true, .values = "link store upstream"},
-               {"node", FORM_TEXT, "The node on which the fault is injected."},
-               {"peer", FORM_TEXT, "For link: the other node (default: all)."},
-               {"direction", FORM_TEXT, "For link.", .values = "in out both"},
-               {"delay", FORM_TEXT, "For store: the delay of each batch, 10s at most."},
-               {"service", FORM_TEXT, "For upstream."},
-               {"endpoint", FORM_TEXT, "For upstream (default: all)."},
-               {"for", FORM_TEXT, "The duration, 10m at most.", .is_required = true},
-               {"reason", FORM_TEXT}},
+static const struct body_fields fault_form = {
+    .fields = {{"kind", BODY_FIELD_TEXT, .is_required = true,
+                .values = "link store upstream"},
+               {"node", BODY_FIELD_TEXT, "The node on which the fault is injected."},
+               {"peer", BODY_FIELD_TEXT, "For link: the other node (default: all)."},
+               {"direction", BODY_FIELD_TEXT, "For link.", .values = "in out both"},
+               {"delay", BODY_FIELD_TEXT,
+                "For store: the delay of each batch, 10s at most."},
+               {"service", BODY_FIELD_TEXT, "For upstream."},
+               {"endpoint", BODY_FIELD_TEXT, "For upstream (default: all)."},
+               {"for", BODY_FIELD_TEXT, "The duration, 10m at most.", .is_required = true},
+               {"reason", BODY_FIELD_TEXT}},
     .refusal = GW_INVALID};
 
-static void emit_node(struct emit *emit, const struct control *control, const char *key,
-                      uint64_t id)
+static void emit_node(struct json_writer *writer, const struct control *control,
+                      const char *key, uint64_t id)
 {
     const struct node_entry *node = nodes_by_id(&control->nodes, id);
 
-    emit_key(emit, key);
+    json_write_key(writer, key);
     if (node != NULL)
-        emit_cstring(emit, node->name);
+        json_write_cstring(writer, node->name);
     else if (id != 0)
-        emit_u64_string(emit, id);
+        json_write_u64_string(writer, id);
     else
-        emit_null(emit);
+        json_write_null(writer);
 }
 
-static void emit_duration(struct emit *emit, const char *key, uint64_t ms)
+static void emit_duration(struct json_writer *writer, const char *key, uint64_t ms)
 {
     char text[UNIT_TEXT_SIZE];
 
-    emit_key(emit, key);
+    json_write_key(writer, key);
     duration_print(ms, text);
     if (ms != 0)
-        emit_cstring(emit, text);
+        json_write_cstring(writer, text);
     else
-        emit_null(emit);
+        json_write_null(writer);
 }
 
 struct listing {
-    struct emit emit;
+    struct json_writer writer;
     const struct control *control;
 };
 
@@ -56,29 +58,30 @@ static bool emit_fault(void *owner, struct slice key, const struct record *recor
 {
     static const char *const directions[] = {"", "in", "out", "both"};
     struct listing *listing = owner;
-    struct emit *emit = &listing->emit;
+    struct json_writer *writer = &listing->writer;
     struct fault_record fault;
     char at[TIME_TEXT_SIZE];
 
     if (!fault_record_unpack(record->value, &fault))
         return true;
     time_format(fault.at_ms, at);
-    emit_object(emit);
-    emit_text(emit, "id", slice_from(key, FAULT_PREFIX.size));
-    emit_key(emit, "kind");
-    emit_cstring(emit, fault_kind_name(fault.kind));
-    emit_node(emit, listing->control, "node", fault.node);
-    emit_node(emit, listing->control, "peer", fault.peer);
-    emit_text(emit, "direction", slice_from_string(directions[fault.directions & 3]));
-    emit_duration(emit, "delay", fault.delay_ms);
-    emit_text(emit, "service", fault.service);
-    emit_text(emit, "endpoint", fault.endpoint);
-    emit_duration(emit, "for", fault.for_ms);
-    emit_key(emit, "at");
-    emit_cstring(emit, at);
-    emit_text(emit, "by", fault.actor);
-    emit_text(emit, "reason", fault.reason);
-    emit_object_end(emit);
+    json_write_object(writer);
+    json_write_text(writer, "id", slice_from(key, FAULT_PREFIX.size));
+    json_write_key(writer, "kind");
+    json_write_cstring(writer, fault_kind_name(fault.kind));
+    emit_node(writer, listing->control, "node", fault.node);
+    emit_node(writer, listing->control, "peer", fault.peer);
+    json_write_text(writer, "direction",
+                    slice_from_string(directions[fault.directions & 3]));
+    emit_duration(writer, "delay", fault.delay_ms);
+    json_write_text(writer, "service", fault.service);
+    json_write_text(writer, "endpoint", fault.endpoint);
+    emit_duration(writer, "for", fault.for_ms);
+    json_write_key(writer, "at");
+    json_write_cstring(writer, at);
+    json_write_text(writer, "by", fault.actor);
+    json_write_text(writer, "reason", fault.reason);
+    json_write_object_end(writer);
     return true;
 }
 
@@ -92,12 +95,12 @@ static void list(struct request *request)
         request_fail(request, result, "read the faults: %s", result_text(result));
         return;
     }
-    request_begin(request, &listing.emit, request->control->visible->catalog.revision);
-    emit_key(&listing.emit, "items");
-    emit_array(&listing.emit);
+    request_begin(request, &listing.writer, request->control->visible->catalog.revision);
+    json_write_key(&listing.writer, "items");
+    json_write_array(&listing.writer);
     record_walk(txn, FAULT_PREFIX, emit_fault, &listing);
-    emit_array_end(&listing.emit);
-    emit_object_end(&listing.emit);
+    json_write_array_end(&listing.writer);
+    json_write_object_end(&listing.writer);
     txn_abort(txn);
     request_reply(request, 200, buffer_slice(&request->out));
 }
@@ -232,14 +235,14 @@ static bool read_request(struct request *request, struct fault_record *fault)
 static void created(struct control_call *call)
 {
     struct request *request = call->owner;
-    struct emit emit;
+    struct json_writer writer;
 
     if (call->member.result == GW_OK) {
-        emit_init(&emit, &request->out, false);
-        emit_object(&emit);
-        emit_key(&emit, "id");
-        emit_string(&emit, request->selector);
-        emit_object_end(&emit);
+        json_writer_init(&writer, &request->out, false);
+        json_write_object(&writer);
+        json_write_key(&writer, "id");
+        json_write_string(&writer, request->selector);
+        json_write_object_end(&writer);
         request_reply(request, 201, buffer_slice(&request->out));
     } else {
         request_fail_call(request, call);

@@ -33,7 +33,7 @@ static void on_event_proposed(struct control_call *call)
     control_call_free(call);
 }
 
-bool events_tell(struct control *control, const struct event *event)
+bool events_record(struct control *control, const struct event *event)
 {
     const struct command_header header = {.wall_ms = time_wall_ms(), .actor = event->actor};
     struct buffer command;
@@ -48,14 +48,14 @@ bool events_tell(struct control *control, const struct event *event)
     return is_sent;
 }
 
-void events_tell_audit(struct control *control, struct slice audit)
+void events_record_audit(struct control *control, struct slice audit)
 {
     struct buffer payload;
 
     if (control->nodes.format < FORMAT_AUDIT ||
-        events_tell(control, &(struct event){.type = EVENT_AUDIT,
-                                             .object = command_actor(audit).what,
-                                             .actor = audit}))
+        events_record(control, &(struct event){.type = EVENT_AUDIT,
+                                               .object = command_actor(audit).what,
+                                               .actor = audit}))
         return;
     buffer_init(&payload, 0);
     if (buffer_append_byte(&payload, PEER_RPC_AUDIT) &&
@@ -65,16 +65,16 @@ void events_tell_audit(struct control *control, struct slice audit)
     buffer_deinit(&payload);
 }
 
-void events_tell_request(struct request *request)
+void events_record_request(struct request *request)
 {
     const struct slice audit = request_audit(request);
 
-    events_tell_audit(request->control,
-                      arena_printf(&request->arena, "%.*s?node=%s", SLICE_ARG(audit),
-                                   request->control->options.identity.name));
+    events_record_audit(request->control,
+                        arena_printf(&request->arena, "%.*s?node=%s", SLICE_ARG(audit),
+                                     request->control->options.identity.name));
 }
 
-void events_tell_transfer(struct request *request)
+void events_record_transfer(struct request *request)
 {
     struct control *control = request->control;
     const struct slice audit = request_audit(request);
@@ -87,7 +87,7 @@ static void events_leader_changed(struct control *control)
 {
     if (events_state(control)->transfer_audit[0] == '\0' || control_leader(control) == 0)
         return;
-    events_tell_audit(control, slice_from_string(events_state(control)->transfer_audit));
+    events_record_audit(control, slice_from_string(events_state(control)->transfer_audit));
     events_state(control)->transfer_audit[0] = '\0';
 }
 
@@ -102,12 +102,12 @@ static bool events_leader(struct control *control)
         return false;
     snprintf(object, sizeof object, "node/%s", self->name);
     snprintf(term, sizeof term, "%llu", (unsigned long long)control->view->replica.term);
-    return events_tell(control,
-                       &(struct event){.type = EVENT_LEADER_CHANGE,
-                                       .object = slice_from_string(object),
-                                       .region = slice_from_string(self->region),
-                                       .value = slice_from_string(term),
-                                       .message = SLICE("became the leader in this term")});
+    return events_record(
+        control, &(struct event){.type = EVENT_LEADER_CHANGE,
+                                 .object = slice_from_string(object),
+                                 .region = slice_from_string(self->region),
+                                 .value = slice_from_string(term),
+                                 .message = SLICE("became the leader in this term")});
 }
 
 /* Records the nodes that gained or lost a vote since the view `before`. */
@@ -129,13 +129,13 @@ static void events_votes(struct control *control, const struct member_view *befo
         if (!is_known || has_vote == had_vote || node == NULL)
             continue;
         snprintf(object, sizeof object, "node/%s", node->name);
-        events_tell(control, &(struct event){
-                                 .type = EVENT_MEMBER_CHANGE,
-                                 .object = slice_from_string(object),
-                                 .region = slice_from_string(node->region),
-                                 .value = has_vote ? SLICE("promoted") : SLICE("demoted"),
-                                 .message = has_vote ? SLICE("it is now a voter")
-                                                     : SLICE("it is no longer a voter")});
+        events_record(control, &(struct event){
+                                   .type = EVENT_MEMBER_CHANGE,
+                                   .object = slice_from_string(object),
+                                   .region = slice_from_string(node->region),
+                                   .value = has_vote ? SLICE("promoted") : SLICE("demoted"),
+                                   .message = has_vote ? SLICE("it is now a voter")
+                                                       : SLICE("it is no longer a voter")});
     }
 }
 
@@ -204,40 +204,40 @@ static bool read_range(struct request *request, struct txn *txn, struct range *r
     return true;
 }
 
-void events_emit(struct emit *emit, const struct event *event)
+void events_emit(struct json_writer *writer, const struct event *event)
 {
     char at[TIME_TEXT_SIZE];
 
     time_format(event->wall_ms, at);
-    emit_key(emit, "id");
-    emit_u64_string(emit, event->id);
-    emit_key(emit, "at");
-    emit_cstring(emit, at);
-    emit_key(emit, "type");
-    emit_cstring(emit, event_type_name(event->type));
-    emit_text(emit, "object", event->object);
-    emit_text(emit, "region", event->region);
-    emit_text(emit, "value", event->value);
-    emit_text(emit, "message", event->message);
+    json_write_key(writer, "id");
+    json_write_u64_string(writer, event->id);
+    json_write_key(writer, "at");
+    json_write_cstring(writer, at);
+    json_write_key(writer, "type");
+    json_write_cstring(writer, event_type_name(event->type));
+    json_write_text(writer, "object", event->object);
+    json_write_text(writer, "region", event->region);
+    json_write_text(writer, "value", event->value);
+    json_write_text(writer, "message", event->message);
     const struct command_actor actor = command_actor(event->actor);
-    emit_text(emit, "by", actor.who);
-    emit_text(emit, "from", actor.source);
+    json_write_text(writer, "by", actor.who);
+    json_write_text(writer, "from", actor.source);
 }
 
-static void emit_event(struct emit *emit, const struct event *event)
+static void emit_event(struct json_writer *writer, const struct event *event)
 {
-    emit_object(emit);
-    events_emit(emit, event);
-    emit_key(emit, "index");
-    emit_u64_string(emit, event->index);
-    emit_object_end(emit);
+    json_write_object(writer);
+    events_emit(writer, event);
+    json_write_key(writer, "index");
+    json_write_u64_string(writer, event->index);
+    json_write_object_end(writer);
 }
 
 static void events_list(struct request *request)
 {
     struct control *control = request->control;
     struct range range = {0};
-    struct emit emit;
+    struct json_writer writer;
     struct txn *txn;
     uint64_t id, until;
 
@@ -250,23 +250,23 @@ static void events_list(struct request *request)
         txn_abort(txn);
         return;
     }
-    request_begin_own(request, &emit);
-    emit_key(&emit, "events");
-    emit_array(&emit);
+    request_begin_own(request, &writer);
+    json_write_key(&writer, "events");
+    json_write_array(&writer);
     until = range.first > range.last                  ? range.first
             : range.last - range.first >= range.limit ? range.first + range.limit
                                                       : range.last + 1;
     for (id = range.first; id != 0 && id < until; id++) {
         struct event event;
         if (event_get(txn, id, &event) == GW_OK)
-            emit_event(&emit, &event);
+            emit_event(&writer, &event);
     }
-    emit_array_end(&emit);
-    emit_key(&emit, "last"); /* the next request's `since` */
-    emit_u64_string(&emit, until > 0 ? until - 1 : 0);
-    emit_key(&emit, "more");
-    emit_bool(&emit, range.last != 0 && until <= range.last);
-    emit_object_end(&emit);
+    json_write_array_end(&writer);
+    json_write_key(&writer, "last"); /* the next request's `since` */
+    json_write_u64_string(&writer, until > 0 ? until - 1 : 0);
+    json_write_key(&writer, "more");
+    json_write_bool(&writer, range.last != 0 && until <= range.last);
+    json_write_object_end(&writer);
     txn_abort(txn);
     request_reply(request, 200, buffer_slice(&request->out));
 }
@@ -274,8 +274,8 @@ static void events_list(struct request *request)
 static void record_peer_audit(struct control *control, struct member_forwarded *forwarded)
 {
     if (control_is_leader(control))
-        events_tell_audit(control, slice_from(buffer_slice(&forwarded->payload), 1));
-    control_answer_index(control, forwarded, GW_OK, 0);
+        events_record_audit(control, slice_from(buffer_slice(&forwarded->payload), 1));
+    control_respond_index(control, forwarded, GW_OK, 0);
 }
 
 static void on_view(struct control *control, const struct member_view *old)

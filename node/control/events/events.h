@@ -8,20 +8,20 @@
 
 /* Proposes the event without waiting for the result. Returns false if this node is not
  * the leader. Each event is a log entry, so call it only when something has changed. */
-bool events_tell(struct control *control, const struct event *event);
+bool events_record(struct control *control, const struct event *event);
 /* Records the audit event of a write that has no log entry. `audit` comes from
  * request_audit(). Works on any node. Without a leader, the write appears only in the
  * node's log. */
-void events_tell_audit(struct control *control, struct slice audit);
+void events_record_audit(struct control *control, struct slice audit);
 /* The same for a request that changed only this node. The event names the node. */
-void events_tell_request(struct request *request);
+void events_record_request(struct request *request);
 /* The same for a request that makes this node transfer leadership. The event is
  * deferred until the leader changes, because a new entry would have to reach the
  * successor first. */
-void events_tell_transfer(struct request *request);
+void events_record_transfer(struct request *request);
 
 /* Emits the event's fields into an open object. The API and webhooks share this
  * format. */
-void events_emit(struct emit *emit, const struct event *event);
+void events_emit(struct json_writer *writer, const struct event *event);
 
 #endif

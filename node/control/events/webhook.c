@@ -73,13 +73,13 @@ void webhook_sign(struct slice secret, uint64_t at_s, struct slice body, struct 
 static void write_body(const struct control *control, const struct event *event,
                        struct buffer *body)
 {
-    struct emit emit;
+    struct json_writer writer;
 
-    emit_init(&emit, body, false);
-    emit_object(&emit);
-    emit_text(&emit, "cluster", slice_from_string(control->nodes.cluster_name));
-    events_emit(&emit, event);
-    emit_object_end(&emit);
+    json_writer_init(&writer, body, false);
+    json_write_object(&writer);
+    json_write_text(&writer, "cluster", slice_from_string(control->nodes.cluster_name));
+    events_emit(&writer, event);
+    json_write_object_end(&writer);
 }
 
 /* Writes the configured headers and the signature. Neither may reach another origin, which
@@ -128,10 +128,10 @@ static void record_failure_event(struct hook *hook, const char *why)
              "event %llu was dropped, and later ones may be too: %.400s",
              (unsigned long long)hook->next, why);
     hook->is_failing =
-        events_tell(control, &(struct event){.type = EVENT_WEBHOOK_FAILED,
-                                             .object = slice_from_string(object),
-                                             .value = SLICE("dropped"),
-                                             .message = slice_from_string(message)});
+        events_record(control, &(struct event){.type = EVENT_WEBHOOK_FAILED,
+                                               .object = slice_from_string(object),
+                                               .value = SLICE("dropped"),
+                                               .message = slice_from_string(message)});
 }
 
 static void record_attempt(struct webhook_state *state, bool is_sent, const char *why)
@@ -360,16 +360,17 @@ static void lead(struct webhooks *webhooks, uint64_t now_ms)
 
 static void follow(struct webhooks *webhooks)
 {
-    struct wire wire;
+    struct unpack_reader reader;
     size_t count;
     struct slice name;
     uint64_t next;
 
-    if (!leader_status_find(webhooks->control, SLICE("hooks"), &wire) ||
-        !wire_read_array(&wire, &count))
+    if (!leader_status_find(webhooks->control, SLICE("hooks"), &reader) ||
+        !unpack_read_array(&reader, &count))
         return;
     clear_seen(webhooks);
-    for (; count > 1 && wire_read_string(&wire, &name) && wire_read_u64(&wire, &next);
+    for (;
+         count > 1 && unpack_read_string(&reader, &name) && unpack_read_u64(&reader, &next);
          count -= 2) {
         struct hook *hook = hook_of(webhooks, name);
         if (hook == NULL)

@@ -25,16 +25,17 @@
 
 #define EXPLAIN_HEADERS 64
 
-static const struct form explain_header_form = {
-    .fields = {{"name", FORM_TEXT}, {"value", FORM_TEXT}}, .refusal = GW_MALFORMED};
+static const struct body_fields explain_header_form = {
+    .fields = {{"name", BODY_FIELD_TEXT}, {"value", BODY_FIELD_TEXT}},
+    .refusal = GW_MALFORMED};
 
-static const struct form explain_form = {
-    .fields = {{"method", FORM_TEXT, "The request method (default: GET)."},
-               {"url", FORM_TEXT, .is_required = true},
-               {"headers", FORM_LIST, .item = &explain_header_form},
-               {"listener", FORM_TEXT, "The Listener that receives the request."},
-               {"from", FORM_TEXT, "The client's IP address."},
-               {"region", FORM_TEXT, "It has no effect."}},
+static const struct body_fields explain_form = {
+    .fields = {{"method", BODY_FIELD_TEXT, "The request method (default: GET)."},
+               {"url", BODY_FIELD_TEXT, .is_required = true},
+               {"headers", BODY_FIELD_LIST, .item = &explain_header_form},
+               {"listener", BODY_FIELD_TEXT, "The Listener that receives the request."},
+               {"from", BODY_FIELD_TEXT, "The client's IP address."},
+               {"region", BODY_FIELD_TEXT, "It has no effect."}},
     .refusal = GW_MALFORMED};
 
 /* The parsed body. All slices borrow from the request's arena. */
@@ -144,7 +145,7 @@ static bool read_input(struct request *request, struct explain_input *explain_in
     explain_input->message.method_name = method;
     for (const struct value *item = headers == NULL ? NULL : headers->first; item != NULL;
          item = item->next) {
-        if (form_check(&explain_header_form, item, &request->err) != GW_OK) {
+        if (body_fields_check(&explain_header_form, item, &request->err) != GW_OK) {
             error_wrap(&request->err, "headers");
             request_fail_error(request, &request->err);
             return false;
@@ -188,7 +189,7 @@ static const struct target_service *likely_service(const struct dry_run_result *
 }
 
 /* The eligible endpoints: those that are up and have a weight. */
-static void emit_endpoint(struct emit *emit, struct request *request,
+static void emit_endpoint(struct json_writer *writer, struct request *request,
                           const struct target_service *service)
 {
     const uint64_t now_ms = time_monotonic_ms();
@@ -206,16 +207,16 @@ static void emit_endpoint(struct emit *emit, struct request *request,
         count++;
     }
     if (count == 0)
-        emit_null(emit);
+        json_write_null(writer);
     else
-        emit_string(emit,
-                    count == 1 ? one : arena_copy(&request->arena, buffer_slice(&names)));
+        json_write_string(
+            writer, count == 1 ? one : arena_copy(&request->arena, buffer_slice(&names)));
     buffer_deinit(&names);
 }
 
 /* The service's endpoints that came from DNS, with their names. Absent if there are
  * none. */
-static void emit_found(struct emit *emit, const struct target_service *service)
+static void emit_found(struct json_writer *writer, const struct target_service *service)
 {
     bool has_any = false;
 
@@ -224,19 +225,19 @@ static void emit_found(struct emit *emit, const struct target_service *service)
         if (endpoint->dns.size == 0)
             continue;
         if (!has_any) {
-            emit_key(emit, "dns");
-            emit_array(emit);
+            json_write_key(writer, "dns");
+            json_write_array(writer);
         }
         has_any = true;
-        emit_object(emit);
-        emit_key(emit, "name");
-        emit_string(emit, endpoint->name);
-        emit_key(emit, "by");
-        emit_string(emit, endpoint->dns);
-        emit_object_end(emit);
+        json_write_object(writer);
+        json_write_key(writer, "name");
+        json_write_string(writer, endpoint->name);
+        json_write_key(writer, "by");
+        json_write_string(writer, endpoint->dns);
+        json_write_object_end(writer);
     }
     if (has_any)
-        emit_array_end(emit);
+        json_write_array_end(writer);
 }
 
 static void add_policy(struct arena *arena, struct slice **names, size_t *count,
@@ -256,7 +257,7 @@ static void add_policy(struct arena *arena, struct slice **names, size_t *count,
 }
 
 /* The names of the Policies that apply to this request. */
-static void emit_policies(struct emit *emit, struct request *request,
+static void emit_policies(struct json_writer *writer, struct request *request,
                           const struct plan *plan, struct slice listener_name)
 {
     const struct catalog *catalog = &request->control->visible->catalog;
@@ -268,7 +269,7 @@ static void emit_policies(struct emit *emit, struct request *request,
     size_t count = 0, capacity = 0;
     struct effective effective;
 
-    emit_array(emit);
+    json_write_array(writer);
     if ((route != NULL || (plan != NULL && is_listeners)) &&
         effective_policy(&request->arena, catalog, listener, route, &effective)) {
         const struct effective_origin *const single[] = {
@@ -295,13 +296,13 @@ static void emit_policies(struct emit *emit, struct request *request,
                            &stacks[i]->items[j].origin);
         }
         for (size_t i = 0; i < count; i++)
-            emit_string(emit, names[i]);
+            json_write_string(writer, names[i]);
     }
-    emit_array_end(emit);
+    json_write_array_end(writer);
 }
 
 /* Absent unless the Listener has any. */
-static void emit_mandatory(struct emit *emit, const struct request *request,
+static void emit_mandatory(struct json_writer *writer, const struct request *request,
                            struct slice listener_name)
 {
     const struct resource *listener =
@@ -309,38 +310,38 @@ static void emit_mandatory(struct emit *emit, const struct request *request,
 
     if (listener == NULL || listener->listener->mandatory_policies.count == 0)
         return;
-    emit_key(emit, "mandatoryPolicies");
-    emit_array(emit);
+    json_write_key(writer, "mandatoryPolicies");
+    json_write_array(writer);
     for (size_t i = 0; i < listener->listener->mandatory_policies.count; i++)
-        emit_string(emit, listener->listener->mandatory_policies.items[i]);
-    emit_array_end(emit);
+        json_write_string(writer, listener->listener->mandatory_policies.items[i]);
+    json_write_array_end(writer);
 }
 
-static void emit_timeout(struct emit *emit, const char *key, uint64_t timeout_ms)
+static void emit_timeout(struct json_writer *writer, const char *key, uint64_t timeout_ms)
 {
     char text[UNIT_TEXT_SIZE];
 
     duration_print(timeout_ms, text);
-    emit_key(emit, key);
-    emit_cstring(emit, text);
+    json_write_key(writer, key);
+    json_write_cstring(writer, text);
 }
 
 /* The limits in force, defaults included; "0s" means none. A connection that is not HTTP is
  * a tunnel from the start. */
-static void emit_timeouts(struct emit *emit, const struct plan *plan,
+static void emit_timeouts(struct json_writer *writer, const struct plan *plan,
                           const struct target_service *service, bool is_http)
 {
-    emit_key(emit, "timeouts");
-    emit_object(emit);
-    emit_timeout(emit, "connectTimeout", service->connect_timeout_ms);
+    json_write_key(writer, "timeouts");
+    json_write_object(writer);
+    emit_timeout(writer, "connectTimeout", service->connect_timeout_ms);
     if (is_http) {
-        emit_timeout(emit, "responseHeaderTimeout", plan->progress.header_timeout_ms);
-        emit_timeout(emit, "perTry", plan->retry.per_try_ms);
-        emit_timeout(emit, "timeout", plan->timeout_ms);
-        emit_timeout(emit, "idle", plan->idle_ms);
+        emit_timeout(writer, "responseHeaderTimeout", plan->progress.header_timeout_ms);
+        emit_timeout(writer, "perTry", plan->retry.per_try_ms);
+        emit_timeout(writer, "timeout", plan->timeout_ms);
+        emit_timeout(writer, "idle", plan->idle_ms);
     }
-    emit_timeout(emit, "tunnelIdle", plan->progress.tunnel_idle_ms);
-    emit_object_end(emit);
+    emit_timeout(writer, "tunnelIdle", plan->progress.tunnel_idle_ms);
+    json_write_object_end(writer);
 }
 
 static struct slice action_of(const struct dry_run_result *observation)
@@ -422,29 +423,32 @@ static struct slice result_of(const struct dry_run_result *observation,
     if (prediction->reason.size == 0) {
         const struct slice action = action_of(observation);
         return arena_printf(observation->arena, "%.*s%.*s%.*s", SLICE_ARG(action),
-                            SLICE_ARG(prediction->note), SLICE_ARG(observation->doubts));
+                            SLICE_ARG(prediction->note),
+                            SLICE_ARG(observation->conditions));
     }
     if (is_http)
         snprintf(how, sizeof how, "%u", prediction->status);
     return arena_printf(observation->arena, "%s %.*s%.*s%.*s", how,
                         SLICE_ARG(prediction->reason), SLICE_ARG(prediction->note),
-                        SLICE_ARG(observation->doubts));
+                        SLICE_ARG(observation->conditions));
 }
 
 /* "status" and "reason" are absent unless the gateway itself sends an HTTP response. */
-static void emit_result(struct emit *emit, const struct dry_run_result *observation,
+static void emit_result(struct json_writer *writer,
+                        const struct dry_run_result *observation,
                         const struct prediction *prediction, struct slice problem)
 {
     const bool responds = problem.size == 0 && prediction->status != 0 &&
                           observation->query->listener->mode == LISTENER_HTTP;
 
-    emit_key(emit, "result");
-    emit_string(emit, problem.size > 0 ? problem : result_of(observation, prediction));
+    json_write_key(writer, "result");
+    json_write_string(writer,
+                      problem.size > 0 ? problem : result_of(observation, prediction));
     if (!responds)
         return;
-    emit_key(emit, "status");
-    emit_u64(emit, prediction->status);
-    emit_text(emit, "reason", prediction->reason);
+    json_write_key(writer, "status");
+    json_write_u64(writer, prediction->status);
+    json_write_text(writer, "reason", prediction->reason);
 }
 
 /* Ranks a listener: HTTP before TCP, then by scheme, then by port. The port comes last
@@ -508,7 +512,7 @@ static void explain_post(struct request *request)
     struct explain_input *explain_input =
         arena_zalloc(&request->arena, sizeof *explain_input);
     struct explain_route *told = arena_zalloc(&request->arena, sizeof *told);
-    struct emit emit;
+    struct json_writer writer;
     uint32_t allowed = 0;
 
     if (runtime == NULL) {
@@ -540,7 +544,7 @@ static void explain_post(struct request *request)
     if (is_http)
         runtime_config_explain(runtime, &query, told);
     else
-        runtime_config_explain_bytes(runtime, listener, explain_input->name, told);
+        runtime_config_explain_tcp(runtime, listener, explain_input->name, told);
     const struct plan *plan = told->plan;
     if (plan == NULL && is_http)
         runtime_config_plan(runtime, &query, &allowed);
@@ -559,51 +563,51 @@ static void explain_post(struct request *request)
                                          .wall_ms = time_wall_ms(),
                                          .arena = &request->arena,
                                          .by = SLICE(""),
-                                         .doubts = SLICE("")};
+                                         .conditions = SLICE("")};
     if (request->control->has_side)
         request->control->side.dry_run(&observation);
     plan = observation.plan;
 
     const struct target_service *service = likely_service(&observation);
     const struct prediction prediction = predict(&observation, service, allowed);
-    emit_init(&emit, &request->out, false);
-    emit_object(&emit);
-    emit_key(&emit, "revision");
-    emit_u64_string(&emit, runtime_config_revision(runtime));
-    emit_key(&emit, "listener");
-    emit_string(&emit, listener->name);
-    emit_key(&emit, "route");
+    json_writer_init(&writer, &request->out, false);
+    json_write_object(&writer);
+    json_write_key(&writer, "revision");
+    json_write_u64_string(&writer, runtime_config_revision(runtime));
+    json_write_key(&writer, "listener");
+    json_write_string(&writer, listener->name);
+    json_write_key(&writer, "route");
     if (plan != NULL)
-        emit_string(&emit, plan->route);
+        json_write_string(&writer, plan->route);
     else
-        emit_null(&emit);
-    emit_key(&emit, "skipped");
-    emit_array(&emit);
+        json_write_null(&writer);
+    json_write_key(&writer, "skipped");
+    json_write_array(&writer);
     for (unsigned i = 0; i < told->skipped_count; i++) {
-        emit_object(&emit);
-        emit_key(&emit, "route");
-        emit_string(&emit, told->skipped[i].route);
-        emit_key(&emit, "why");
-        emit_cstring(&emit, told->skipped[i].why);
-        emit_object_end(&emit);
+        json_write_object(&writer);
+        json_write_key(&writer, "route");
+        json_write_string(&writer, told->skipped[i].route);
+        json_write_key(&writer, "why");
+        json_write_cstring(&writer, told->skipped[i].why);
+        json_write_object_end(&writer);
     }
-    emit_array_end(&emit);
-    emit_key(&emit, "policies");
-    emit_policies(&emit, request, plan, listener->name);
-    emit_mandatory(&emit, request, listener->name);
-    emit_key(&emit, "service");
+    json_write_array_end(&writer);
+    json_write_key(&writer, "policies");
+    emit_policies(&writer, request, plan, listener->name);
+    emit_mandatory(&writer, request, listener->name);
+    json_write_key(&writer, "service");
     if (service != NULL)
-        emit_string(&emit, service->name);
+        json_write_string(&writer, service->name);
     else
-        emit_null(&emit);
-    emit_key(&emit, "endpoint");
-    emit_endpoint(&emit, request, service);
-    emit_found(&emit, service);
+        json_write_null(&writer);
+    json_write_key(&writer, "endpoint");
+    emit_endpoint(&writer, request, service);
+    emit_found(&writer, service);
     if (service != NULL)
-        emit_timeouts(&emit, plan, service, is_http);
-    emit_result(&emit, &observation, &prediction,
+        emit_timeouts(&writer, plan, service, is_http);
+    emit_result(&writer, &observation, &prediction,
                 listener_problem(request->control, &observation, explain_input->name));
-    emit_object_end(&emit);
+    json_write_object_end(&writer);
     request->revision = runtime_config_revision(runtime);
     request_reply(request, 200, buffer_slice(&request->out));
 }

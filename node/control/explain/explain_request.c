@@ -24,7 +24,8 @@ static void explain_request(struct request *request)
     const struct control *control = request->control;
     struct slice id = request->parts[3];
 
-    if (control->has_side && control->side.recall(control->side.owner, id, &request->out)) {
+    if (control->has_side &&
+        control->side.recent_errors(control->side.owner, id, &request->out)) {
         request_reply(request, 200, buffer_slice(&request->out));
         return;
     }

@@ -12,7 +12,7 @@
 
 #include <stdio.h>
 
-#define RECALL_MAX 1000 /* events read by a new leader, in about 2 ms */
+#define REPLAY_MAX 1000 /* events read by a new leader, in about 2 ms */
 #define AGAIN_MS   10000
 #define DAY_S      86400
 
@@ -29,11 +29,11 @@ static void recall(struct control *control)
     alert_monitor->again_ms = 0;
     alert_monitor->term = control->view->replica.term;
     if (events_range(txn, &first, &last) == GW_OK && last != 0) {
-        if (last - first >= RECALL_MAX)
-            first = last - RECALL_MAX + 1;
+        if (last - first >= REPLAY_MAX)
+            first = last - REPLAY_MAX + 1;
         for (uint64_t id = first; id <= last; id++)
             if (event_get(txn, id, &event) == GW_OK)
-                active_alerts_recall(&alert_monitor->active_alerts, &event);
+                active_alerts_replay(&alert_monitor->active_alerts, &event);
     }
     txn_abort(txn);
 }
@@ -42,11 +42,11 @@ static void report_alert(struct control *control, const struct event *event)
 {
     struct alert_monitor *alert_monitor = alert_monitor_state(control);
 
-    if (!active_alerts_are_news(&alert_monitor->active_alerts, event->type, event->object,
-                                event->value) ||
-        !events_tell(control, event))
+    if (!active_alerts_has_changed(&alert_monitor->active_alerts, event->type,
+                                   event->object, event->value) ||
+        !events_record(control, event))
         return;
-    active_alerts_recall(&alert_monitor->active_alerts, event);
+    active_alerts_replay(&alert_monitor->active_alerts, event);
     alert_monitor->again_ms = control_now_ms(control) + AGAIN_MS;
 }
 
@@ -122,7 +122,7 @@ static void see_certificate(struct control *control, struct seen *seen, struct s
 /* False: the node's status has no certificate information. */
 static bool see_certificates(struct control *control, uint64_t id, struct seen *seen)
 {
-    struct wire wire;
+    struct unpack_reader reader;
     struct slice object;
     uint64_t until_s;
     size_t count;
@@ -134,10 +134,11 @@ static bool see_certificates(struct control *control, uint64_t id, struct seen *
                             expiry_state(control)->items[i].until_s);
         return true;
     }
-    if (!peer_status_find(control, id, SLICE("expiring"), &wire) ||
-        !wire_read_array(&wire, &count))
+    if (!peer_status_find(control, id, SLICE("expiring"), &reader) ||
+        !unpack_read_array(&reader, &count))
         return false;
-    for (; count > 1 && wire_read_string(&wire, &object) && wire_read_u64(&wire, &until_s);
+    for (; count > 1 && unpack_read_string(&reader, &object) &&
+           unpack_read_u64(&reader, &until_s);
          count -= 2)
         see_certificate(control, seen, object, until_s);
     return true;
@@ -150,7 +151,7 @@ static void look_for_renewed(struct control *control, const struct seen *seen)
             ->active_alerts; /* a copy, because the loop changes the original */
 
     for (size_t i = 0; i < active_alerts.count; i++) {
-        const struct trouble *trouble = &active_alerts.items[i];
+        const struct active_alert *trouble = &active_alerts.items[i];
         struct slice object = slice_from_string(trouble->object);
         bool is_seen = trouble->type != EVENT_CERTIFICATE_EXPIRING;
         for (size_t k = 0; k < seen->count && !is_seen; k++)

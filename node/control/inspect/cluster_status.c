@@ -11,16 +11,16 @@
 
 #include <stdlib.h>
 
-static void emit_leader(struct emit *emit, const struct control *control)
+static void emit_leader(struct json_writer *writer, const struct control *control)
 {
     const struct node_entry *leader = nodes_by_id(&control->nodes, control_leader(control));
 
     if (leader != NULL)
-        emit_cstring(emit, leader->name);
+        json_write_cstring(writer, leader->name);
     else if (control_leader(control) != 0)
-        emit_u64_string(emit, control_leader(control));
+        json_write_u64_string(writer, control_leader(control));
     else
-        emit_null(emit);
+        json_write_null(writer);
 }
 
 static bool is_stale(const struct control *control)
@@ -42,7 +42,7 @@ static uint64_t revision_of(const struct control *control)
     return control->visible == NULL ? 0 : control->visible->catalog.revision;
 }
 
-static void emit_seal_key(struct emit *emit, const struct control *control)
+static void emit_seal_key(struct json_writer *writer, const struct control *control)
 {
     uint8_t key[SEAL_PUBLIC_SIZE];
     struct buffer text;
@@ -50,7 +50,7 @@ static void emit_seal_key(struct emit *emit, const struct control *control)
     seal_public_key(&control->key, key);
     buffer_init(&text, 256);
     base64_encode(&text, slice_of(key, sizeof key));
-    emit_string(emit, buffer_slice(&text));
+    json_write_string(writer, buffer_slice(&text));
     buffer_deinit(&text);
 }
 
@@ -58,7 +58,7 @@ static void cluster_status(struct request *request)
 {
     const struct control *control = request->control;
     struct findings *findings = findings_collect(request->control);
-    struct emit emit;
+    struct json_writer writer;
 
     if (findings == NULL) {
         request_fail(request, GW_NO_MEMORY, "collect the findings");
@@ -66,44 +66,44 @@ static void cluster_status(struct request *request)
     }
     const struct member_list *list = &findings->members;
     unsigned majority = list->voters / 2 + 1;
-    emit_init(&emit, &request->out, false);
-    emit_object(&emit);
-    emit_key(&emit, "clusterId");
-    emit_cstring(&emit, control->options.identity.cluster_id);
-    emit_key(&emit, "revision");
-    emit_u64_string(&emit, revision_of(control));
-    emit_key(&emit, "term");
-    emit_u64(&emit, control->view == NULL ? 0 : control->view->replica.term);
-    emit_key(&emit, "leader");
-    emit_leader(&emit, control);
-    emit_key(&emit, "health");
-    emit_cstring(&emit, findings_health(findings));
-    emit_key(&emit, "memberHealth");
-    emit_cstring(&emit, list->health);
-    emit_key(&emit, "quorum");
-    emit_object(&emit);
-    emit_key(&emit, "have");
-    emit_u64(&emit, list->have);
-    emit_key(&emit, "of");
-    emit_u64(&emit, list->voters);
-    emit_key(&emit, "tolerates");
-    emit_u64(&emit, list->have > majority ? list->have - majority : 0);
-    emit_object_end(&emit);
-    emit_key(&emit, "members");
-    members_emit(&emit, list);
-    emit_key(&emit, "sealKey");
-    emit_seal_key(&emit, control);
+    json_writer_init(&writer, &request->out, false);
+    json_write_object(&writer);
+    json_write_key(&writer, "clusterId");
+    json_write_cstring(&writer, control->options.identity.cluster_id);
+    json_write_key(&writer, "revision");
+    json_write_u64_string(&writer, revision_of(control));
+    json_write_key(&writer, "term");
+    json_write_u64(&writer, control->view == NULL ? 0 : control->view->replica.term);
+    json_write_key(&writer, "leader");
+    emit_leader(&writer, control);
+    json_write_key(&writer, "health");
+    json_write_cstring(&writer, findings_health(findings));
+    json_write_key(&writer, "memberHealth");
+    json_write_cstring(&writer, list->health);
+    json_write_key(&writer, "quorum");
+    json_write_object(&writer);
+    json_write_key(&writer, "have");
+    json_write_u64(&writer, list->have);
+    json_write_key(&writer, "of");
+    json_write_u64(&writer, list->voters);
+    json_write_key(&writer, "tolerates");
+    json_write_u64(&writer, list->have > majority ? list->have - majority : 0);
+    json_write_object_end(&writer);
+    json_write_key(&writer, "members");
+    members_emit(&writer, list);
+    json_write_key(&writer, "sealKey");
+    emit_seal_key(&writer, control);
     /* An older leader cannot open a secret that names its owner. */
     if (request->rights.role == ADMIN_OPERATOR && upgrade_leader_knows(control, 7)) {
-        emit_key(&emit, "sealFor");
-        emit_string(&emit, rbac_operator_name(&request->rights));
+        json_write_key(&writer, "sealFor");
+        json_write_string(&writer, rbac_operator_name(&request->rights));
     }
-    emit_key(&emit, "clusterName");
-    emit_cstring(&emit, control->nodes.cluster_name);
-    emit_key(&emit, "stale");
-    emit_bool(&emit, is_stale(control));
-    findings_emit(&emit, findings);
-    emit_object_end(&emit);
+    json_write_key(&writer, "clusterName");
+    json_write_cstring(&writer, control->nodes.cluster_name);
+    json_write_key(&writer, "stale");
+    json_write_bool(&writer, is_stale(control));
+    findings_emit(&writer, findings);
+    json_write_object_end(&writer);
     free(findings);
     reply(request);
 }
@@ -112,13 +112,13 @@ static void cluster_members(struct request *request)
 {
     const struct control *control = request->control;
     struct member_list list;
-    struct emit emit;
+    struct json_writer writer;
 
     members_gather(control, &list);
-    request_begin_own(request, &emit);
-    emit_key(&emit, "members");
-    members_emit(&emit, &list);
-    emit_object_end(&emit);
+    request_begin_own(request, &writer);
+    json_write_key(&writer, "members");
+    members_emit(&writer, &list);
+    json_write_object_end(&writer);
     reply(request);
 }
 
@@ -126,21 +126,21 @@ static void cluster_leader(struct request *request)
 {
     const struct control *control = request->control;
     const struct node_entry *leader = nodes_by_id(&control->nodes, control_leader(control));
-    struct emit emit;
+    struct json_writer writer;
 
     if (control_leader(control) == 0) {
         request_fail_no_quorum(request);
         return;
     }
-    emit_init(&emit, &request->out, false);
-    emit_object(&emit);
-    emit_key(&emit, "id");
-    emit_u64_string(&emit, control_leader(control));
-    emit_key(&emit, "name");
-    emit_cstring(&emit, leader == NULL ? "" : leader->name);
-    emit_key(&emit, "term");
-    emit_u64(&emit, control->view->replica.term);
-    emit_object_end(&emit);
+    json_writer_init(&writer, &request->out, false);
+    json_write_object(&writer);
+    json_write_key(&writer, "id");
+    json_write_u64_string(&writer, control_leader(control));
+    json_write_key(&writer, "name");
+    json_write_cstring(&writer, leader == NULL ? "" : leader->name);
+    json_write_key(&writer, "term");
+    json_write_u64(&writer, control->view->replica.term);
+    json_write_object_end(&writer);
     request_reply(request, 200, buffer_slice(&request->out));
 }
 
@@ -151,25 +151,25 @@ static void reply_with_readiness(struct request *request)
     struct findings *findings = findings_collect(request->control);
     struct buffer why;
     struct slice rest, line;
-    struct emit emit;
+    struct json_writer writer;
 
     buffer_init(&why, 4096);
     bool ready = control_is_ready(request->control, &why);
-    emit_init(&emit, &request->out, false);
-    emit_object(&emit);
-    emit_key(&emit, "ready");
-    emit_bool(&emit, ready);
-    emit_key(&emit, "reasons");
-    emit_array(&emit);
+    json_writer_init(&writer, &request->out, false);
+    json_write_object(&writer);
+    json_write_key(&writer, "ready");
+    json_write_bool(&writer, ready);
+    json_write_key(&writer, "reasons");
+    json_write_array(&writer);
     rest = buffer_slice(&why);
     while (slice_next(&rest, '\n', &line))
-        emit_string(&emit, line);
-    emit_array_end(&emit);
-    emit_key(&emit, "node");
-    emit_cstring(&emit, request->control->options.identity.name);
+        json_write_string(&writer, line);
+    json_write_array_end(&writer);
+    json_write_key(&writer, "node");
+    json_write_cstring(&writer, request->control->options.identity.name);
     if (findings != NULL)
-        findings_emit(&emit, findings);
-    emit_object_end(&emit);
+        findings_emit(&writer, findings);
+    json_write_object_end(&writer);
     free(findings);
     buffer_deinit(&why);
     request_reply(request, ready ? 200 : 503, buffer_slice(&request->out));

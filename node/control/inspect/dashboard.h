@@ -18,14 +18,15 @@ extern const size_t dashboard_file_count;
 
 /* True: the request was for the dashboard and has been handled. `is_known`: the client is
  * authenticated by something other than a session. */
-bool dashboard_serve(struct control *control, struct http_call *call, bool is_known);
+bool dashboard_serve(struct control *control, struct http_server_request *request,
+                     bool is_known);
 /* Returns the rights of a browser session: read-only, as the admin that created the login,
  * and only from that admin's sources. They end when the Admin changes or its token expires.
  * False: there is no valid session. */
-bool dashboard_rights(const struct control *control, const struct http_call *call,
-                      struct rbac *ret_rights);
+bool dashboard_rights(const struct control *control,
+                      const struct http_server_request *request, struct rbac *ret_rights);
 /* Whether the request comes from a browser and exceeds what the dashboard needs. */
-bool dashboard_forbids(const struct http_call *call);
+bool dashboard_forbids(const struct http_server_request *request);
 
 /* Returns the module's state. */
 struct dashboard_sessions *dashboard_state(const struct control *control);

@@ -7,11 +7,11 @@
 #include <openssl/sha.h>
 #include <stdio.h>
 
-static void make(struct dashboard_pass *passes, struct slice actor,
-                 struct dashboard_grounds grounds, uint64_t now_ms, uint64_t life_ms,
+static void make(struct dashboard_ticket *passes, struct slice actor,
+                 struct dashboard_credentials grounds, uint64_t now_ms, uint64_t life_ms,
                  char secret[DASHBOARD_SECRET_SIZE])
 {
-    struct dashboard_pass *place = &passes[0];
+    struct dashboard_ticket *place = &passes[0];
 
     for (size_t i = 1; i < DASHBOARD_SESSIONS_MAX; i++)
         if (passes[i].until_ms < place->until_ms)
@@ -24,7 +24,7 @@ static void make(struct dashboard_pass *passes, struct slice actor,
 }
 
 /* Returns the index, or DASHBOARD_SESSIONS_MAX. */
-static size_t find(const struct dashboard_pass *passes, struct slice secret,
+static size_t find(const struct dashboard_ticket *passes, struct slice secret,
                    uint64_t now_ms)
 {
     uint8_t hash[DASHBOARD_HASH_SIZE];
@@ -41,14 +41,14 @@ static size_t find(const struct dashboard_pass *passes, struct slice secret,
 }
 
 void dashboard_code_make(struct dashboard_sessions *sessions, struct slice actor,
-                         struct dashboard_grounds grounds, uint64_t now_ms,
+                         struct dashboard_credentials grounds, uint64_t now_ms,
                          char code[DASHBOARD_SECRET_SIZE])
 {
     make(sessions->codes, actor, grounds, now_ms, DASHBOARD_CODE_MS, code);
 }
 
 const char *dashboard_code_take(struct dashboard_sessions *sessions, struct slice code,
-                                uint64_t now_ms, struct dashboard_grounds *ret_grounds)
+                                uint64_t now_ms, struct dashboard_credentials *ret_grounds)
 {
     size_t i = find(sessions->codes, code, now_ms);
 
@@ -62,7 +62,7 @@ const char *dashboard_code_take(struct dashboard_sessions *sessions, struct slic
 }
 
 void dashboard_session_begin(struct dashboard_sessions *sessions, struct slice actor,
-                             struct dashboard_grounds grounds, uint64_t now_ms,
+                             struct dashboard_credentials grounds, uint64_t now_ms,
                              char cookie[DASHBOARD_SECRET_SIZE])
 {
     make(sessions->sessions, actor, grounds, now_ms, DASHBOARD_SESSION_MS, cookie);
@@ -71,7 +71,7 @@ void dashboard_session_begin(struct dashboard_sessions *sessions, struct slice a
 
 const char *dashboard_session_find(const struct dashboard_sessions *sessions,
                                    struct slice cookie, uint64_t now_ms,
-                                   struct dashboard_grounds *ret_grounds)
+                                   struct dashboard_credentials *ret_grounds)
 {
     size_t i = find(sessions->sessions, cookie, now_ms);
 

@@ -20,27 +20,27 @@ struct description {
     const struct runtime_config *runtime;
     const struct resource *resource;
     struct txn *txn;
-    struct emit emit;
+    struct json_writer writer;
     uint64_t now_ms;
 };
 
-static void emit_word(struct emit *emit, const char *key, const char *text)
+static void emit_word(struct json_writer *writer, const char *key, const char *text)
 {
-    emit_text(emit, key, slice_from_string(text == NULL ? "" : text));
+    json_write_text(writer, key, slice_from_string(text == NULL ? "" : text));
 }
 
-static void emit_count(struct emit *emit, const char *key, uint64_t count)
+static void emit_count(struct json_writer *writer, const char *key, uint64_t count)
 {
-    emit_key(emit, key);
-    emit_u64(emit, count);
+    json_write_key(writer, key);
+    json_write_u64(writer, count);
 }
 
-static void emit_time(struct emit *emit, const char *key, uint64_t wall_ms)
+static void emit_time(struct json_writer *writer, const char *key, uint64_t wall_ms)
 {
     char text[TIME_TEXT_SIZE];
 
     time_format(wall_ms, text);
-    emit_word(emit, key, text);
+    emit_word(writer, key, text);
 }
 
 /* ---- Services and Routes ---- */
@@ -84,77 +84,77 @@ static void emit_endpoint(struct description *description,
     const enum endpoint_health health =
         endpoint_health_of(service, endpoint, description->now_ms);
     const char *dns_failure = endpoint_dns_failure(endpoint);
-    struct emit *emit = &description->emit;
+    struct json_writer *writer = &description->writer;
     char reason[96];
 
-    emit_object(emit);
-    emit_text(emit, "name", endpoint->name);
-    emit_text(emit, "address", slice_from(endpoint->key, service->name.size + 1));
-    emit_text(emit, "region", endpoint->region);
-    emit_word(emit, "health", endpoint_health_name(health));
-    emit_word(emit, "breaker",
+    json_write_object(writer);
+    json_write_text(writer, "name", endpoint->name);
+    json_write_text(writer, "address", slice_from(endpoint->key, service->name.size + 1));
+    json_write_text(writer, "region", endpoint->region);
+    emit_word(writer, "health", endpoint_health_name(health));
+    emit_word(writer, "breaker",
               breaker_state_of(description, endpoint->key, endpoint->health_state));
     if (health != ENDPOINT_DOWN) {
-        emit_word(emit, "reason", NULL);
+        emit_word(writer, "reason", NULL);
     } else if (dns_failure != NULL) {
         snprintf(reason, sizeof reason, "DNS lookup fails: %s", dns_failure);
-        emit_word(emit, "reason", reason);
+        emit_word(writer, "reason", reason);
     } else {
-        emit_word(emit, "reason",
+        emit_word(writer, "reason",
                   symptom_text(endpoint_symptom(service, endpoint, description->now_ms)));
     }
-    emit_object_end(emit);
+    json_write_object_end(writer);
 }
 
 static void emit_service_summary(struct description *description,
                                  const struct target_service *service)
 {
     const struct service_state state = service_state_of(service, description->now_ms);
-    struct emit *emit = &description->emit;
+    struct json_writer *writer = &description->writer;
 
-    emit_word(emit, "state", service_state_name(&state));
-    emit_count(emit, "healthy", state.up);
-    emit_word(emit, "breaker",
+    emit_word(writer, "state", service_state_name(&state));
+    emit_count(writer, "healthy", state.up);
+    emit_word(writer, "breaker",
               breaker_state_of(description, service->name, service->health_state));
-    emit_word(emit, "problem", service_state_problem(&state));
+    emit_word(writer, "problem", service_state_problem(&state));
 }
 
 static void describe_service(struct description *description)
 {
     const struct target_service *service =
         runtime_config_service(description->runtime, description->resource->name);
-    struct emit *emit = &description->emit;
+    struct json_writer *writer = &description->writer;
 
     if (service == NULL) {
-        emit_word(emit, "state", "pending");
+        emit_word(writer, "state", "pending");
         return;
     }
     emit_service_summary(description, service);
-    emit_key(emit, "endpoints");
-    emit_array(emit);
+    json_write_key(writer, "endpoints");
+    json_write_array(writer);
     for (uint32_t i = 0; i < service->endpoint_count; i++)
         emit_endpoint(description, service, &service->endpoints[i]);
-    emit_array_end(emit);
+    json_write_array_end(writer);
 }
 
 static void emit_route_service(struct description *description, const struct plan *plan,
                                const struct target_service *service, const char *role)
 {
     const struct health_slot *slot = plan_route_health_state(plan, service);
-    struct emit *emit = &description->emit;
+    struct json_writer *writer = &description->writer;
     char name[VERDICT_KEY_MAX];
 
     snprintf(name, sizeof name, "%.*s:%.*s", SLICE_ARG(service->name),
              SLICE_ARG(plan->route));
-    emit_object(emit);
-    emit_text(emit, "name", service->name);
-    emit_word(emit, "role", role);
+    json_write_object(writer);
+    json_write_text(writer, "name", service->name);
+    emit_word(writer, "role", role);
     /* The only Route of a Service has no breaker of its own. */
-    emit_word(emit, "routeBreaker",
+    emit_word(writer, "routeBreaker",
               slot == NULL ? NULL
                            : breaker_state_of(description, slice_from_string(name), slot));
     emit_service_summary(description, service);
-    emit_object_end(emit);
+    json_write_object_end(writer);
 }
 
 static const struct plan *plan_named(const struct runtime_config *runtime,
@@ -169,19 +169,19 @@ static const struct plan *plan_named(const struct runtime_config *runtime,
 static void describe_route(struct description *description)
 {
     const struct plan *plan = plan_named(description->runtime, description->resource->name);
-    struct emit *emit = &description->emit;
+    struct json_writer *writer = &description->writer;
 
-    emit_word(emit, "state",
+    emit_word(writer, "state",
               plan == NULL                ? "not-served"
               : plan->maintenance != NULL ? "maintenance"
                                           : "served");
-    emit_key(emit, "services");
-    emit_array(emit);
+    json_write_key(writer, "services");
+    json_write_array(writer);
     for (uint32_t i = 0; plan != NULL && i < plan->split_count; i++)
         emit_route_service(description, plan, plan->splits[i].service, "primary");
     if (plan != NULL && plan->fallback != NULL && plan->fallback->service != NULL)
         emit_route_service(description, plan, plan->fallback->service, "fallback");
-    emit_array_end(emit);
+    json_write_array_end(writer);
 }
 
 /* ---- Listeners and Certificates ---- */
@@ -189,20 +189,20 @@ static void describe_route(struct description *description)
 static void describe_listener(struct description *description)
 {
     const struct publish *publish = publish_state(description->control);
-    struct emit *emit = &description->emit;
+    struct json_writer *writer = &description->writer;
 
     for (size_t i = 0; i < publish->listener_count; i++) {
         const struct listener_entry *entry = &publish->listeners[i];
         if (!slice_equal(slice_from_string(entry->name), description->resource->name))
             continue;
-        emit_word(emit, "state", entry->state == LISTENER_OPEN ? "open" : "failed");
-        emit_word(emit, "bind", entry->bind);
+        emit_word(writer, "state", entry->state == LISTENER_OPEN ? "open" : "failed");
+        emit_word(writer, "bind", entry->bind);
         /* A Listener that could not move keeps its previous address. */
-        emit_word(emit, "boundTo", entry->sockets != NULL ? entry->held : NULL);
-        emit_word(emit, "error", entry->why);
+        emit_word(writer, "boundTo", entry->sockets != NULL ? entry->held : NULL);
+        emit_word(writer, "error", entry->why);
         return;
     }
-    emit_word(emit, "state", "not-served");
+    emit_word(writer, "state", "not-served");
 }
 
 struct certificate_search {
@@ -243,7 +243,7 @@ static void describe_certificate(struct description *description)
     const struct resource *resource = description->resource;
     struct validity validity = validity_in_use(description->runtime, resource->name);
     const bool is_used = validity.until_ms != 0;
-    struct emit *emit = &description->emit;
+    struct json_writer *writer = &description->writer;
     struct error ignored = ERROR_NONE;
     struct chain chain = {0};
 
@@ -252,16 +252,16 @@ static void describe_certificate(struct description *description)
         chain_from_pem(resource->certificate->chain.value, &chain, &ignored) == GW_OK)
         validity = validity_of_chain(&chain);
     chain_deinit(&chain);
-    emit_word(emit, "state",
+    emit_word(writer, "state",
               validity.until_ms == 0
                   ? "not-loaded"
                   : validity_state_name(validity_at(validity, time_wall_ms())));
-    emit_key(emit, "inUse");
-    emit_bool(emit, is_used);
+    json_write_key(writer, "inUse");
+    json_write_bool(writer, is_used);
     if (validity.until_ms == 0)
         return;
-    emit_time(emit, "notBefore", validity.from_ms);
-    emit_time(emit, "notAfter", validity.until_ms);
+    emit_time(writer, "notBefore", validity.from_ms);
+    emit_time(writer, "notAfter", validity.until_ms);
 }
 
 /* ---- other kinds ---- */
@@ -269,23 +269,23 @@ static void describe_certificate(struct description *description)
 static void describe_jwks(struct description *description)
 {
     jwks_fetch_emit_state(description->control->jwks_fetch, description->resource,
-                          &description->emit);
+                          &description->writer);
 }
 
 static void describe_webhook(struct description *description)
 {
     const struct webhook_state state =
         webhooks_state(description->control->webhooks, description->resource->name);
-    struct emit *emit = &description->emit;
+    struct json_writer *writer = &description->writer;
 
-    emit_word(emit, "state",
+    emit_word(writer, "state",
               !control_is_leader(description->control) ? "standby"
               : state.failures_in_row > 0              ? "failing"
                                                        : "ok");
-    emit_count(emit, "sent", state.sent);
-    emit_count(emit, "failures", state.failures);
-    emit_count(emit, "dropped", state.dropped);
-    emit_word(emit, "lastError", state.last_error);
+    emit_count(writer, "sent", state.sent);
+    emit_count(writer, "failures", state.failures);
+    emit_count(writer, "dropped", state.dropped);
+    emit_word(writer, "lastError", state.last_error);
 }
 
 static void (*const describers[KIND_COUNT])(struct description *description) = {
@@ -315,12 +315,12 @@ static void describe_here(struct request *request)
         request_fail(request, result, "read the breakers: %s", result_text(result));
         return;
     }
-    request_begin_own(request, &description.emit);
-    emit_word(&description.emit, "node", control->options.identity.name);
-    emit_word(&description.emit, "region", control->region);
+    request_begin_own(request, &description.writer);
+    emit_word(&description.writer, "node", control->options.identity.name);
+    emit_word(&description.writer, "region", control->region);
     if (describers[kind] != NULL)
         describers[kind](&description);
-    emit_object_end(&description.emit);
+    json_write_object_end(&description.writer);
     txn_abort(description.txn);
     request_reply(request, 200, buffer_slice(&request->out));
 }

@@ -461,7 +461,7 @@ static void update_bans(struct control *control)
         help[] =
             "Addresses and networks that are banned, by the cluster or only by this node.";
     const struct ban_state *state = ban_state(control);
-    struct failure_table *strikes = control->has_side ? control->side.strikes : NULL;
+    struct failure_table *failures = control->has_side ? control->side.failures : NULL;
     const struct slice none = {0};
     struct buffer labels;
 
@@ -472,15 +472,15 @@ static void update_bans(struct control *control)
     buffer_deinit(&labels);
     total(control, "gw_banned_total", "Bans that this node imposed.", none,
           state->local_total);
-    if (strikes == NULL)
+    if (failures == NULL)
         return;
     total(control, "gw_ban_clients_forgotten_total",
           "Clients evicted from the table of failure counts because it was full.", none,
-          atomic_load_explicit(&strikes->forgotten, memory_order_relaxed));
+          atomic_load_explicit(&failures->forgotten, memory_order_relaxed));
     total(control, "gw_bans_dropped_total",
           "Bans not enforced because there were too many at once.", none,
-          state->dropped + atomic_load_explicit(&strikes->lost, memory_order_relaxed) +
-              (state->bench == NULL ? 0 : state->bench->forgotten));
+          state->dropped + atomic_load_explicit(&failures->lost, memory_order_relaxed) +
+              (state->reports == NULL ? 0 : state->reports->forgotten));
 }
 
 static void update_anomalies(struct control *control)
@@ -501,7 +501,7 @@ static void update_anomalies(struct control *control)
 static void update_autoscale(struct control *control)
 {
     const struct slice none = {0};
-    struct headroom_word load;
+    struct load_report load;
     struct buffer labels;
 
     buffer_init(&labels, 256);

@@ -103,13 +103,13 @@ static void fade(struct traffic_row *row, bool is_first)
     }
 }
 
-bool traffic_look(struct traffic *traffic, struct metrics *metrics, uint64_t now_ms)
+bool traffic_update(struct traffic *traffic, struct metrics *metrics, uint64_t now_ms)
 {
     const bool is_first = traffic->looked_ms == 0;
     struct sample sample = {.traffic = traffic};
 
     traffic_read(metrics, visit_item, &sample);
-    traffic->answered = traffic->refused = traffic->failed = 0;
+    traffic->responded = traffic->refused = traffic->failed = 0;
     for (size_t i = 0; i < TRAFFIC_SORTS; i++) {
         struct table_slot *slot;
         size_t position = 0;
@@ -118,7 +118,7 @@ bool traffic_look(struct traffic *traffic, struct metrics *metrics, uint64_t now
             if (i == TRAFFIC_ROUTES && !is_first) {
                 uint64_t refused = counter_delta(row->now[1], row->before[1]);
                 uint64_t failed = counter_delta(row->now[2], row->before[2]);
-                traffic->answered +=
+                traffic->responded +=
                     counter_delta(row->now[0], row->before[0]) + refused + failed;
                 traffic->refused += refused;
                 traffic->failed += failed;
@@ -153,13 +153,13 @@ static double quantile_ms(const double buckets[METRIC_BUCKETS], double share)
     return (from_us + ((double)metric_bound_us(i) - from_us) * part) / 1000;
 }
 
-static void emit_number(struct emit *emit, const char *key, double value)
+static void emit_number(struct json_writer *writer, const char *key, double value)
 {
     char text[32];
     int size = snprintf(text, sizeof text, "%.2f", isfinite(value) ? value : 0);
 
-    emit_key(emit, key);
-    emit_raw(emit, slice_of(text, (size_t)size));
+    json_write_key(writer, key);
+    json_write_raw(writer, slice_of(text, (size_t)size));
 }
 
 static double all(const struct traffic_row *row)
@@ -179,24 +179,24 @@ static int worst_first(const void *left, const void *right)
     return slice_compare(slice_of(a->name, a->name_size), slice_of(b->name, b->name_size));
 }
 
-static void emit_row(struct emit *emit, const struct traffic_row *row, double span)
+static void emit_row(struct json_writer *writer, const struct traffic_row *row, double span)
 {
     const double per_second = span > 0 ? 1 / span : 0;
 
-    emit_object(emit);
-    emit_key(emit, "name");
-    emit_string(emit, slice_of(row->name, row->name_size));
-    emit_number(emit, "rate", all(row) * per_second);
-    emit_number(emit, "refused", row->counts[1] * per_second);
-    emit_number(emit, "failed", row->counts[2] * per_second);
-    emit_number(emit, "p50Ms", quantile_ms(row->buckets, 0.5));
-    emit_number(emit, "p99Ms", quantile_ms(row->buckets, 0.99));
-    emit_object_end(emit);
+    json_write_object(writer);
+    json_write_key(writer, "name");
+    json_write_string(writer, slice_of(row->name, row->name_size));
+    emit_number(writer, "rate", all(row) * per_second);
+    emit_number(writer, "refused", row->counts[1] * per_second);
+    emit_number(writer, "failed", row->counts[2] * per_second);
+    emit_number(writer, "p50Ms", quantile_ms(row->buckets, 0.5));
+    emit_number(writer, "p99Ms", quantile_ms(row->buckets, 0.99));
+    json_write_object_end(writer);
 }
 
 /* Returns how many were left out. */
-static size_t emit_rows(const struct traffic *traffic, enum traffic_sort sort,
-                        struct emit *emit)
+static size_t emit_rows(const struct traffic *traffic, enum traffic_kind sort,
+                        struct json_writer *writer)
 {
     const struct table *rows = &traffic->rows[sort];
     struct traffic_row **sorted = malloc((rows->count + 1) * sizeof(struct traffic_row *));
@@ -207,15 +207,15 @@ static size_t emit_rows(const struct traffic *traffic, enum traffic_sort sort,
         sorted[count++] = slot->value;
     if (count > 0)
         qsort(sorted, count, sizeof(struct traffic_row *), worst_first);
-    emit_array(emit);
-    for (size_t i = 0; i < count && i < TRAFFIC_ROWS_TOLD; i++)
-        emit_row(emit, sorted[i], traffic->span);
-    emit_array_end(emit);
+    json_write_array(writer);
+    for (size_t i = 0; i < count && i < TRAFFIC_ROWS_MAX; i++)
+        emit_row(writer, sorted[i], traffic->span);
+    json_write_array_end(writer);
     free(sorted);
-    return count > TRAFFIC_ROWS_TOLD ? count - TRAFFIC_ROWS_TOLD : 0;
+    return count > TRAFFIC_ROWS_MAX ? count - TRAFFIC_ROWS_MAX : 0;
 }
 
-void traffic_emit(const struct traffic *traffic, struct emit *emit)
+void traffic_emit(const struct traffic *traffic, struct json_writer *writer)
 {
     const double per_second = traffic->seconds > 0 ? 1 / traffic->seconds : 0;
     double buckets[METRIC_BUCKETS] = {0};
@@ -225,20 +225,20 @@ void traffic_emit(const struct traffic *traffic, struct emit *emit)
     while ((slot = table_next(&traffic->rows[TRAFFIC_ROUTES], &position)) != NULL)
         for (unsigned i = 0; i < METRIC_BUCKETS; i++)
             buckets[i] += ((struct traffic_row *)slot->value)->buckets[i];
-    emit_key(emit, "traffic");
-    emit_object(emit);
-    emit_number(emit, "rate", (double)traffic->answered * per_second);
-    emit_number(emit, "refused", (double)traffic->refused * per_second);
-    emit_number(emit, "failed", (double)traffic->failed * per_second);
-    emit_number(emit, "p50Ms", quantile_ms(buckets, 0.5));
-    emit_number(emit, "p99Ms", quantile_ms(buckets, 0.99));
-    emit_object_end(emit);
-    emit_key(emit, "routes");
-    size_t routes_more = emit_rows(traffic, TRAFFIC_ROUTES, emit);
-    emit_key(emit, "services");
-    size_t services_more = emit_rows(traffic, TRAFFIC_SERVICES, emit);
-    emit_key(emit, "routesMore");
-    emit_u64(emit, routes_more);
-    emit_key(emit, "servicesMore");
-    emit_u64(emit, services_more);
+    json_write_key(writer, "traffic");
+    json_write_object(writer);
+    emit_number(writer, "rate", (double)traffic->responded * per_second);
+    emit_number(writer, "refused", (double)traffic->refused * per_second);
+    emit_number(writer, "failed", (double)traffic->failed * per_second);
+    emit_number(writer, "p50Ms", quantile_ms(buckets, 0.5));
+    emit_number(writer, "p99Ms", quantile_ms(buckets, 0.99));
+    json_write_object_end(writer);
+    json_write_key(writer, "routes");
+    size_t routes_more = emit_rows(traffic, TRAFFIC_ROUTES, writer);
+    json_write_key(writer, "services");
+    size_t services_more = emit_rows(traffic, TRAFFIC_SERVICES, writer);
+    json_write_key(writer, "routesMore");
+    json_write_u64(writer, routes_more);
+    json_write_key(writer, "servicesMore");
+    json_write_u64(writer, services_more);
 }

@@ -9,7 +9,7 @@
 #include "base/table.h"
 #include "node/control/util/traffic_read.h"
 
-#define TRAFFIC_ROWS_TOLD 50 /* of each type; the others are only counted */
+#define TRAFFIC_ROWS_MAX 50 /* of each type; the others are only counted */
 
 struct traffic_row;
 
@@ -19,15 +19,15 @@ struct traffic {
     double span;                      /* seconds that the numbers cover */
     /* Since the previous sample, over all routes. */
     double seconds;
-    uint64_t answered, refused, failed; /* refused: 4xx; failed: 5xx */
+    uint64_t responded, refused, failed; /* refused: 4xx; failed: 5xx */
 };
 
 void traffic_init(struct traffic *traffic);
 void traffic_deinit(struct traffic *traffic);
 /* Takes a sample. The first one only records the counters. False: out of memory. */
-bool traffic_look(struct traffic *traffic, struct metrics *metrics, uint64_t now_ms);
+bool traffic_update(struct traffic *traffic, struct metrics *metrics, uint64_t now_ms);
 /* Emits "traffic": {…}, "routes": […], "services": […]. Failing rows come first, then the
  * busiest. */
-void traffic_emit(const struct traffic *traffic, struct emit *emit);
+void traffic_emit(const struct traffic *traffic, struct json_writer *writer);
 
 #endif

@@ -11,10 +11,11 @@
 #define USUAL_MS 600000
 #define MOST_MS  86400000
 
-static const struct form log_level_form = {
-    .fields = {{"module", FORM_TEXT, "A module's name, or all.", .is_required = true},
-               {"level", FORM_TEXT, .is_required = true, .values = "debug info warn error"},
-               {"for", FORM_TEXT, "How long the level applies, 24h at most."}},
+static const struct body_fields log_level_form = {
+    .fields = {{"module", BODY_FIELD_TEXT, "A module's name, or all.", .is_required = true},
+               {"level", BODY_FIELD_TEXT, .is_required = true,
+                .values = "debug info warn error"},
+               {"for", BODY_FIELD_TEXT, "How long the level applies, 24h at most."}},
     .refusal = GW_MALFORMED};
 
 /* All modules except "audit", which must not be silenced remotely. Every thread reads
@@ -29,28 +30,28 @@ static struct log_module modules[] = {
 static void reply_with_levels(struct request *request)
 {
     const uint64_t now_ms = time_monotonic_ms();
-    struct emit emit;
+    struct json_writer writer;
 
-    request_begin_own(request, &emit);
-    emit_key(&emit, "items");
-    emit_array(&emit);
+    request_begin_own(request, &writer);
+    json_write_key(&writer, "items");
+    json_write_array(&writer);
     for (const struct log_module *module = modules; module->name != NULL; module++) {
-        emit_object(&emit);
-        emit_key(&emit, "node");
-        emit_cstring(&emit, request->control->options.identity.name);
-        emit_key(&emit, "module");
-        emit_cstring(&emit, module->name);
-        emit_key(&emit, "level");
-        emit_cstring(&emit, log_level_word(log_level_of(module->name)));
-        emit_key(&emit, "leftMs");
+        json_write_object(&writer);
+        json_write_key(&writer, "node");
+        json_write_cstring(&writer, request->control->options.identity.name);
+        json_write_key(&writer, "module");
+        json_write_cstring(&writer, module->name);
+        json_write_key(&writer, "level");
+        json_write_cstring(&writer, log_level_name(log_level_of(module->name)));
+        json_write_key(&writer, "leftMs");
         if (module->until_ms > now_ms)
-            emit_u64(&emit, module->until_ms - now_ms);
+            json_write_u64(&writer, module->until_ms - now_ms);
         else
-            emit_null(&emit);
-        emit_object_end(&emit);
+            json_write_null(&writer);
+        json_write_object_end(&writer);
     }
-    emit_array_end(&emit);
-    emit_object_end(&emit);
+    json_write_array_end(&writer);
+    json_write_object_end(&writer);
     request_reply(request, 200, buffer_slice(&request->out));
 }
 
@@ -61,7 +62,7 @@ static enum result set_levels(const struct value *body, struct error *err)
     int level = LOG_DEBUG;
     bool is_known = false;
 
-    while (!slice_equal(word, slice_from_string(log_level_word((enum log_level)level))))
+    while (!slice_equal(word, slice_from_string(log_level_name((enum log_level)level))))
         if (++level > LOG_ERROR)
             return error_set(err, GW_INVALID,
                              "invalid level '%.*s': expected debug, info, warn or error",
@@ -97,7 +98,7 @@ static void set(struct request *request)
         request_fail_error(request, &request->err);
         return;
     }
-    events_tell_request(request);
+    events_record_request(request);
     reply_with_levels(request);
 }
 

@@ -14,15 +14,15 @@
 
 #define STALL_MS 10000 /* a loop that is blocked this long is not alive */
 
-static void reply(struct http_call *call, unsigned status, const char *type,
+static void reply(struct http_server_request *request, unsigned status, const char *type,
                   struct slice body)
 {
     const struct http_field fields[] = {{SLICE("content-type"), slice_from_string(type)},
                                         {SLICE("cache-control"), SLICE("no-store")}};
-    http_server_reply(call, status, fields, 2, body);
+    http_server_reply(request, status, fields, 2, body);
 }
 
-static void livez(struct control *control, struct http_call *call)
+static void livez(struct control *control, struct http_server_request *request)
 {
     uint64_t now_ms = control_now_ms(control);
     bool alive = true;
@@ -34,15 +34,15 @@ static void livez(struct control *control, struct http_call *call)
     uint64_t member_ms = control->member == NULL ? 0 : member_turned_ms(control->member);
     if (!control->is_halted)
         alive &= member_ms == 0 || now_ms < member_ms + STALL_MS;
-    reply(call, alive ? 200 : 503, "text/plain",
+    reply(request, alive ? 200 : 503, "text/plain",
           alive ? SLICE("ok\n") : SLICE("stalled\n"));
 }
 
-static bool has_word(const struct http_call *call, struct slice word)
+static bool has_word(const struct http_server_request *request, struct slice word)
 {
     char value[16];
 
-    return http_call_query(call, word, value, sizeof value) &&
+    return http_server_request_query(request, word, value, sizeof value) &&
            strcmp(value, "false") != 0 && strcmp(value, "0") != 0;
 }
 
@@ -61,20 +61,20 @@ static void append_conditions(struct control *control, struct buffer *out)
     free(findings);
 }
 
-static void readyz(struct control *control, struct http_call *call)
+static void readyz(struct control *control, struct http_server_request *request)
 {
     struct buffer why, out;
 
     buffer_init(&why, 4096);
     buffer_init(&out, 8192);
     bool ready = control_is_ready(control, &why);
-    if (has_word(call, SLICE("leader")) && !control_is_leader(control)) {
+    if (has_word(request, SLICE("leader")) && !control_is_leader(control)) {
         buffer_printf(&why, "%snot the leader", why.size == 0 ? "" : "\n");
         ready = false;
     }
-    if (has_word(call, SLICE("weight"))) {
+    if (has_word(request, SLICE("weight"))) {
         buffer_printf(&out, "%u\n", ready ? steering_weight(control) : 0);
-    } else if (has_word(call, SLICE("verbose"))) {
+    } else if (has_word(request, SLICE("verbose"))) {
         buffer_printf(&out, "node %s\nready %s\nleader %s\nrevision %llu\n",
                       control->options.identity.name, ready ? "yes" : "no",
                       control_leader(control) == 0 ? "none"
@@ -91,14 +91,15 @@ static void readyz(struct control *control, struct http_call *call)
         buffer_append_slice(&out, buffer_slice(&why));
         buffer_append_byte(&out, '\n');
     }
-    reply(call, ready ? 200 : 503, "text/plain", buffer_slice(&out));
+    reply(request, ready ? 200 : 503, "text/plain", buffer_slice(&out));
     buffer_deinit(&why);
     buffer_deinit(&out);
 }
 
-static bool may_read_metrics(const struct control *control, const struct http_call *call)
+static bool may_read_metrics(const struct control *control,
+                             const struct http_server_request *request)
 {
-    const struct address *peer = &call->peer;
+    const struct address *peer = &request->peer;
     bool is_v6;
     const uint8_t *bytes;
 
@@ -114,12 +115,12 @@ static bool may_read_metrics(const struct control *control, const struct http_ca
     return false;
 }
 
-static void metrics(struct control *control, struct http_call *call)
+static void metrics(struct control *control, struct http_server_request *request)
 {
     struct buffer out;
 
-    if (!may_read_metrics(control, call)) {
-        reply(call, 403, "text/plain",
+    if (!may_read_metrics(control, request)) {
+        reply(request, 403, "text/plain",
               SLICE("this address may not read metrics: see health.metricsFrom\n"));
         return;
     }
@@ -127,25 +128,25 @@ static void metrics(struct control *control, struct http_call *call)
     buffer_init(&out, 64u << 20);
     metrics_render(control->options.metrics, &out);
     findings_render_metric(control, &out);
-    reply(call, out.failed ? 500 : 200, "text/plain; version=0.0.4; charset=utf-8",
+    reply(request, out.failed ? 500 : 200, "text/plain; version=0.0.4; charset=utf-8",
           out.failed ? SLICE("out of memory\n") : buffer_slice(&out));
     buffer_deinit(&out);
 }
 
-static void handle(struct http_call *call, void *owner)
+static void handle(struct http_server_request *request, void *owner)
 {
     struct control *control = owner;
 
-    if (!slice_equal(call->method, SLICE("GET")) && !call->is_head)
-        reply(call, 405, "text/plain", SLICE("read-only\n"));
-    else if (slice_equal(call->path, SLICE("/livez")))
-        livez(control, call);
-    else if (slice_equal(call->path, SLICE("/readyz")))
-        readyz(control, call);
-    else if (slice_equal(call->path, SLICE("/metrics")))
-        metrics(control, call);
+    if (!slice_equal(request->method, SLICE("GET")) && !request->is_head)
+        reply(request, 405, "text/plain", SLICE("read-only\n"));
+    else if (slice_equal(request->path, SLICE("/livez")))
+        livez(control, request);
+    else if (slice_equal(request->path, SLICE("/readyz")))
+        readyz(control, request);
+    else if (slice_equal(request->path, SLICE("/metrics")))
+        metrics(control, request);
     else
-        reply(call, 404, "text/plain",
+        reply(request, 404, "text/plain",
               SLICE("not found: this port serves /livez, /readyz and /metrics\n"));
 }
 

@@ -16,7 +16,7 @@
 struct status_stream {
     struct list_link link;
     struct control *control;
-    struct http_call *call;
+    struct http_server_request *call;
     uint64_t began_ms, moved_ms;
 };
 
@@ -36,19 +36,19 @@ static void status_streams_deinit(struct status_streams *status_streams)
 
 static void end(struct status_stream *live)
 {
-    struct http_call *call = live->call;
+    struct http_server_request *request = live->call;
 
-    call->context = NULL;
-    call->on_gone = NULL;
+    request->context = NULL;
+    request->on_gone = NULL;
     list_remove(&live->link);
     status_stream_state(live->control)->count--;
     free(live);
-    http_server_reply_end(call);
+    http_server_reply_end(request);
 }
 
-static void on_gone(struct http_call *call)
+static void on_gone(struct http_server_request *request)
 {
-    end(call->context);
+    end(request->context);
 }
 
 /* ---- updates ---- */
@@ -59,26 +59,26 @@ static void sample_traffic(struct job *job)
     struct status_streams *status_streams = status_stream_state(control);
     uint64_t first;
     struct txn *txn;
-    struct emit emit;
+    struct json_writer writer;
 
-    traffic_look(&status_streams->traffic, control->options.metrics,
-                 status_streams->looked_ms);
+    traffic_update(&status_streams->traffic, control->options.metrics,
+                   status_streams->looked_ms);
     if (env_begin_read(control->env, &txn) == GW_OK) {
         events_range(txn, &first, &status_streams->last_event);
         txn_abort(txn);
     }
     buffer_reset(&status_streams->text);
     buffer_append_slice(&status_streams->text, SLICE("data: "));
-    emit_init(&emit, &status_streams->text, false);
-    emit_object(&emit);
-    traffic_emit(&status_streams->traffic, &emit);
+    json_writer_init(&writer, &status_streams->text, false);
+    json_write_object(&writer);
+    traffic_emit(&status_streams->traffic, &writer);
 }
 
 /* The rest of the object that the job began. */
 static void emit_cluster(struct control *control, struct buffer *text)
 {
     const struct node_entry *leader = nodes_by_id(&control->nodes, control_leader(control));
-    struct emit emit;
+    struct json_writer writer;
     struct findings *findings = findings_collect(control);
     struct buffer rest;
     char at[TIME_TEXT_SIZE];
@@ -90,31 +90,31 @@ static void emit_cluster(struct control *control, struct buffer *text)
     const struct member_list *list = &findings->members;
     time_format(time_wall_ms(), at);
     buffer_init(&rest, 0);
-    emit_init(&emit, &rest, false);
-    emit_object(&emit);
-    emit_key(&emit, "at");
-    emit_cstring(&emit, at);
-    emit_key(&emit, "node");
-    emit_cstring(&emit, control->options.identity.name);
-    emit_key(&emit, "region");
-    emit_cstring(&emit, control->region);
-    emit_key(&emit, "clusterName");
-    emit_cstring(&emit, control->nodes.cluster_name);
-    emit_key(&emit, "revision");
-    emit_u64_string(&emit, control->visible_revision);
-    emit_key(&emit, "leader");
-    emit_cstring(&emit, leader == NULL ? NULL : leader->name);
-    emit_key(&emit, "health");
-    emit_cstring(&emit, findings_health(findings));
-    emit_key(&emit, "voters");
-    emit_u64(&emit, list->voters);
-    emit_key(&emit, "votersHeard");
-    emit_u64(&emit, list->have);
-    emit_key(&emit, "lastEvent");
-    emit_u64_string(&emit, status_stream_state(control)->last_event);
-    emit_key(&emit, "members");
-    members_emit(&emit, list);
-    emit_object_end(&emit);
+    json_writer_init(&writer, &rest, false);
+    json_write_object(&writer);
+    json_write_key(&writer, "at");
+    json_write_cstring(&writer, at);
+    json_write_key(&writer, "node");
+    json_write_cstring(&writer, control->options.identity.name);
+    json_write_key(&writer, "region");
+    json_write_cstring(&writer, control->region);
+    json_write_key(&writer, "clusterName");
+    json_write_cstring(&writer, control->nodes.cluster_name);
+    json_write_key(&writer, "revision");
+    json_write_u64_string(&writer, control->visible_revision);
+    json_write_key(&writer, "leader");
+    json_write_cstring(&writer, leader == NULL ? NULL : leader->name);
+    json_write_key(&writer, "health");
+    json_write_cstring(&writer, findings_health(findings));
+    json_write_key(&writer, "voters");
+    json_write_u64(&writer, list->voters);
+    json_write_key(&writer, "votersHeard");
+    json_write_u64(&writer, list->have);
+    json_write_key(&writer, "lastEvent");
+    json_write_u64_string(&writer, status_stream_state(control)->last_event);
+    json_write_key(&writer, "members");
+    members_emit(&writer, list);
+    json_write_object_end(&writer);
     free(findings);
     buffer_append_byte(text, ',');
     buffer_append_slice(text,
@@ -224,7 +224,7 @@ static void status_stream_get(struct request *request)
     list_append(&status_streams->list, &live->link);
     status_streams->count++;
     status_streams->begun++;
-    struct http_call *call = live->call = request_detach(request);
+    struct http_server_request *call = live->call = request_detach(request);
     call->context = live;
     call->on_gone = on_gone;
     http_server_reply_begin(call, 200, fields, sizeof fields / sizeof fields[0]);

@@ -104,7 +104,7 @@ static size_t end_of(const struct buffer *spans, size_t at, size_t count)
 
 static void gather(struct traces *traces, uint64_t queue)
 {
-    const struct control_side *side = &traces->control->side;
+    const struct control_data_plane *side = &traces->control->side;
     struct batch *batch;
 
     while ((batch = open_batch(traces)) != NULL) {
@@ -220,48 +220,48 @@ static void on_outcome(void *owner, const struct http_outcome *outcome)
 
 /* ---- sending ---- */
 
-static void put(struct emit *emit, const char *key, struct slice value)
+static void put(struct json_writer *writer, const char *key, struct slice value)
 {
-    emit_object(emit);
-    emit_text(emit, "key", slice_from_string(key));
-    emit_key(emit, "value");
-    emit_object(emit);
-    emit_text(emit, "stringValue", value);
-    emit_object_end(emit);
-    emit_object_end(emit);
+    json_write_object(writer);
+    json_write_text(writer, "key", slice_from_string(key));
+    json_write_key(writer, "value");
+    json_write_object(writer);
+    json_write_text(writer, "stringValue", value);
+    json_write_object_end(writer);
+    json_write_object_end(writer);
 }
 
 /* The prefix before the spans. END closes what it opens. */
 #define END "]}]}]}"
 static void write_front(const struct control *control, struct buffer *out)
 {
-    struct emit emit;
+    struct json_writer writer;
 
-    emit_init(&emit, out, false);
-    emit_object(&emit);
-    emit_key(&emit, "resourceSpans");
-    emit_array(&emit);
-    emit_object(&emit);
-    emit_key(&emit, "resource");
-    emit_object(&emit);
-    emit_key(&emit, "attributes");
-    emit_array(&emit);
-    put(&emit, "service.name", SLICE("quorumgate"));
-    put(&emit, "service.namespace", slice_from_string(control->nodes.cluster_name));
-    put(&emit, "service.instance.id", slice_from_string(control->options.identity.name));
-    put(&emit, "service.version", SLICE(CONTROL_VERSION));
-    put(&emit, "gw.region", slice_from_string(control->region));
-    emit_array_end(&emit);
-    emit_object_end(&emit);
-    emit_key(&emit, "scopeSpans");
-    emit_array(&emit);
-    emit_object(&emit);
-    emit_key(&emit, "scope");
-    emit_object(&emit);
-    emit_text(&emit, "name", SLICE("quorumgate"));
-    emit_object_end(&emit);
-    emit_key(&emit, "spans");
-    emit_array(&emit);
+    json_writer_init(&writer, out, false);
+    json_write_object(&writer);
+    json_write_key(&writer, "resourceSpans");
+    json_write_array(&writer);
+    json_write_object(&writer);
+    json_write_key(&writer, "resource");
+    json_write_object(&writer);
+    json_write_key(&writer, "attributes");
+    json_write_array(&writer);
+    put(&writer, "service.name", SLICE("quorumgate"));
+    put(&writer, "service.namespace", slice_from_string(control->nodes.cluster_name));
+    put(&writer, "service.instance.id", slice_from_string(control->options.identity.name));
+    put(&writer, "service.version", SLICE(CONTROL_VERSION));
+    put(&writer, "gw.region", slice_from_string(control->region));
+    json_write_array_end(&writer);
+    json_write_object_end(&writer);
+    json_write_key(&writer, "scopeSpans");
+    json_write_array(&writer);
+    json_write_object(&writer);
+    json_write_key(&writer, "scope");
+    json_write_object(&writer);
+    json_write_text(&writer, "name", SLICE("quorumgate"));
+    json_write_object_end(&writer);
+    json_write_key(&writer, "spans");
+    json_write_array(&writer);
 }
 
 static void write_body(const struct control *control, struct slice spans,

@@ -25,7 +25,7 @@ struct rows {
 struct listing { /* in the request's arena */
     struct job job;
     struct request *request;
-    struct emit emit;
+    struct json_writer writer;
     struct rows rows[TRAFFIC_SORTS];
 };
 
@@ -59,25 +59,25 @@ static void visit_item(void *owner, const struct traffic_item *item)
         row->durations[i] += item->buckets[i];
 }
 
-static void emit_rows(struct emit *emit, const char *key, struct rows *rows)
+static void emit_rows(struct json_writer *writer, const char *key, struct rows *rows)
 {
-    emit_key(emit, key);
-    emit_array(emit);
+    json_write_key(writer, key);
+    json_write_array(writer);
     for (const struct row *row = rows->first; row != NULL; row = row->next) {
-        emit_object(emit);
-        emit_text(emit, "name", row->name);
-        emit_key(emit, "requests");
-        emit_u64(emit, row->requests);
-        emit_key(emit, "failed");
-        emit_u64(emit, row->failed);
-        emit_key(emit, "durations");
-        emit_array(emit);
+        json_write_object(writer);
+        json_write_text(writer, "name", row->name);
+        json_write_key(writer, "requests");
+        json_write_u64(writer, row->requests);
+        json_write_key(writer, "failed");
+        json_write_u64(writer, row->failed);
+        json_write_key(writer, "durations");
+        json_write_array(writer);
         for (unsigned i = 0; i < METRIC_BUCKETS; i++)
-            emit_u64(emit, row->durations[i]);
-        emit_array_end(emit);
-        emit_object_end(emit);
+            json_write_u64(writer, row->durations[i]);
+        json_write_array_end(writer);
+        json_write_object_end(writer);
     }
-    emit_array_end(emit);
+    json_write_array_end(writer);
 }
 
 static void run(struct job *job)
@@ -88,12 +88,12 @@ static void run(struct job *job)
         table_init(&listing->rows[i].by_name);
         listing->rows[i].end = &listing->rows[i].first;
     }
-    emit_key(&listing->emit, "atMs");
-    emit_u64(&listing->emit, time_monotonic_ms());
+    json_write_key(&listing->writer, "atMs");
+    json_write_u64(&listing->writer, time_monotonic_ms());
     traffic_read(listing->request->control->options.metrics, visit_item, listing);
-    emit_rows(&listing->emit, "routes", &listing->rows[TRAFFIC_ROUTES]);
-    emit_rows(&listing->emit, "services", &listing->rows[TRAFFIC_SERVICES]);
-    emit_object_end(&listing->emit);
+    emit_rows(&listing->writer, "routes", &listing->rows[TRAFFIC_ROUTES]);
+    emit_rows(&listing->writer, "services", &listing->rows[TRAFFIC_SERVICES]);
+    json_write_object_end(&listing->writer);
     for (size_t i = 0; i < TRAFFIC_SORTS; i++)
         table_deinit(&listing->rows[i].by_name);
 }
@@ -118,9 +118,10 @@ static void traffic_get(struct request *request)
         return;
     }
     listing->request = request;
-    request_begin_own(request, &listing->emit);
-    emit_text(&listing->emit, "node", slice_from_string(control->options.identity.name));
-    emit_text(&listing->emit, "region", slice_from_string(control->region));
+    request_begin_own(request, &listing->writer);
+    json_write_text(&listing->writer, "node",
+                    slice_from_string(control->options.identity.name));
+    json_write_text(&listing->writer, "region", slice_from_string(control->region));
     job_start(&listing->job, control->loop, run, done, listing);
 }
 

@@ -103,7 +103,7 @@ static enum result update_file(const struct control *control, const char *path,
     return err->code;
 }
 
-void admin_file_follow(const struct control *control, struct slice authorities_pem)
+void admin_file_update(const struct control *control, struct slice authorities_pem)
 {
     char path[PATH_SIZE];
     struct diagnostics diagnostics;

@@ -9,6 +9,6 @@
  * also issues a new certificate for the same name and key. Does nothing if the file is
  * missing or has no trusted admin certificate of this cluster. Runs on the thread
  * pool. */
-void admin_file_follow(const struct control *control, struct slice authorities_pem);
+void admin_file_update(const struct control *control, struct slice authorities_pem);
 
 #endif

@@ -74,7 +74,7 @@ static void pack_holding(const struct cert_renew *cert_renew, struct buffer *out
 {
     struct key_inventory_record holding;
 
-    credentials_holding(cert_renew->control->credentials, &holding);
+    credentials_inventory(cert_renew->control->credentials, &holding);
     key_inventory_record_pack(out, &holding);
 }
 
@@ -389,7 +389,7 @@ static void run_admin_file_update(struct job *job)
 {
     struct cert_renew *cert_renew = job->owner;
 
-    admin_file_follow(cert_renew->control, buffer_slice(&cert_renew->followed));
+    admin_file_update(cert_renew->control, buffer_slice(&cert_renew->followed));
 }
 
 static void followed(struct job *job)
@@ -445,7 +445,8 @@ static void cert_renew_tick(struct cert_renew *cert_renew, uint64_t now_ms)
         return;
     if (cert_renew->read_index != control->visible_index || cert_renew->read_index == 0) {
         if (control_is_leader(control) &&
-            (cert_renew_tidy(control) || cluster_ca_step(control) || keyring_step(control)))
+            (cert_renew_delete_stale(control) || cluster_ca_step(control) ||
+             keyring_step(control)))
             return;
         if (!read_records(cert_renew))
             return;
@@ -457,7 +458,7 @@ static void cert_renew_tick(struct cert_renew *cert_renew, uint64_t now_ms)
         log_missing_key(cert_renew);
     if (cert_renew->wish != KEYRING_FINE && cert_renew->wish != KEYRING_LOST) {
         cert_renew->is_busy = true;
-        keyring_do(control, cert_renew->wish, on_key_step_done);
+        keyring_run_step(control, cert_renew->wish, on_key_step_done);
     } else if (!slice_equal(credentials_authorities_pem(control->credentials), authorities))
         install_authorities(cert_renew);
     else if (cert_renew->why != RENEWAL_NONE)

@@ -26,6 +26,6 @@ const struct cert_renew_counts *cert_renew_counts(const struct cert_renew *cert_
 bool cert_renew_encode(struct control *control, uint64_t id, struct slice holding,
                        uint64_t revision, struct buffer *command);
 /* Deletes the key inventory of one removed node. Returns false if there is none. */
-bool cert_renew_tidy(struct control *control);
+bool cert_renew_delete_stale(struct control *control);
 
 #endif

@@ -34,7 +34,7 @@ static void respond_to_report(struct control *control, struct member_forwarded *
     pack_array(&out, 2);
     pack_u64(&out, (uint64_t)result);
     pack_u64(&out, 0);
-    control_answer(control, forwarded, buffer_slice(&out));
+    control_respond(control, forwarded, buffer_slice(&out));
     buffer_deinit(&out);
 }
 
@@ -102,7 +102,7 @@ static void cert_renew_sign(struct control *control, struct member_forwarded *fo
     pack_u64(&out, (uint64_t)err.code);
     pack_text(&out, slice_from_string(err.text));
     pack_bytes(&out, buffer_slice(&certificate));
-    control_answer(control, forwarded, buffer_slice(&out));
+    control_respond(control, forwarded, buffer_slice(&out));
     buffer_deinit(&certificate);
     buffer_deinit(&authority);
     buffer_deinit(&out);
@@ -134,7 +134,7 @@ static void on_inventory_deleted(struct control_call *call)
     control_call_free(call);
 }
 
-bool cert_renew_tidy(struct control *control)
+bool cert_renew_delete_stale(struct control *control)
 {
     struct search search = {.nodes = &control->nodes};
     const struct command_header header = {.wall_ms = time_wall_ms()};

@@ -23,9 +23,10 @@
 
 #define DAY_MS 86400000
 
-static const struct form certs_rotate_form = {
-    .fields = {{"ca", FORM_FLAG, "Replace the cluster's CA too."},
-               {"csr", FORM_TEXT, "With ca: a PEM request for a new admin certificate."}},
+static const struct body_fields certs_rotate_form = {
+    .fields = {{"ca", BODY_FIELD_FLAG, "Replace the cluster's CA too."},
+               {"csr", BODY_FIELD_TEXT,
+                "With ca: a PEM request for a new admin certificate."}},
     .refusal = GW_INVALID,
     .may_be_missing = true};
 
@@ -118,35 +119,36 @@ static enum renewal judge(const struct cert_state *cert_state, X509 *certificate
 
 static void emit_name(void *owner, struct slice name)
 {
-    emit_string(owner, name);
+    json_write_string(owner, name);
 }
 
-static void emit_hash(struct emit *emit, X509 *certificate)
+static void emit_hash(struct json_writer *writer, X509 *certificate)
 {
     uint8_t hash[CERTIFICATE_SHA256_SIZE];
     char text[2 * CERTIFICATE_SHA256_SIZE + 1];
 
     if (certificate == NULL) {
-        emit_null(emit);
+        json_write_null(writer);
         return;
     }
     certificate_sha256(certificate, hash);
     slice_to_hex(slice_of(hash, sizeof hash), text);
-    emit_cstring(emit, text);
+    json_write_cstring(writer, text);
 }
 
-static void emit_instant(struct emit *emit, const char *key, uint64_t wall_ms)
+static void emit_instant(struct json_writer *writer, const char *key, uint64_t wall_ms)
 {
     char text[TIME_TEXT_SIZE];
 
     time_format(wall_ms, text);
-    emit_key(emit, key);
-    emit_cstring(emit, text);
+    json_write_key(writer, key);
+    json_write_cstring(writer, text);
 }
 
 /* The keys that all items share; without a certificate, nulls. */
-static void emit_certificate(struct emit *emit, const struct cert_state *cert_state,
-                             X509 *certificate, X509 *issuer)
+static void emit_certificate(struct json_writer *writer,
+                             const struct cert_state *cert_state, X509 *certificate,
+                             X509 *issuer)
 {
     static const char *const keys[] = {"subject",  "names",    "serial", "notBefore",
                                        "notAfter", "daysLeft", "issuer", "fingerprint"};
@@ -157,54 +159,54 @@ static void emit_certificate(struct emit *emit, const struct cert_state *cert_st
 
     if (certificate == NULL) {
         for (size_t i = 0; i < sizeof keys / sizeof keys[0]; i++) {
-            emit_key(emit, keys[i]);
-            emit_null(emit);
+            json_write_key(writer, keys[i]);
+            json_write_null(writer);
         }
         return;
     }
     certificate_serial(certificate, serial);
     certificate_validity(certificate, &from_ms, &until_ms);
-    emit_key(emit, "subject");
+    json_write_key(writer, "subject");
     if (identity_from_certificate(certificate, &identity, &ignored) == GW_OK) {
         identity_format(&identity, uri);
-        emit_cstring(emit, uri);
+        json_write_cstring(writer, uri);
     } else {
         char text[128];
         certificate_common_name(certificate, text, sizeof text);
-        emit_cstring(emit, text);
+        json_write_cstring(writer, text);
     }
-    emit_key(emit, "names");
-    emit_array(emit);
-    certificate_each_name(certificate, emit_name, emit);
-    emit_array_end(emit);
-    emit_key(emit, "serial");
-    emit_cstring(emit, serial);
-    emit_instant(emit, "notBefore", from_ms);
-    emit_instant(emit, "notAfter", until_ms);
-    emit_key(emit, "daysLeft");
-    emit_i64(emit, ((int64_t)until_ms - (int64_t)cert_state->now_ms) / DAY_MS);
-    emit_key(emit, "issuer");
-    emit_hash(emit, issuer);
-    emit_key(emit, "fingerprint");
-    emit_hash(emit, certificate);
+    json_write_key(writer, "names");
+    json_write_array(writer);
+    certificate_each_name(certificate, emit_name, writer);
+    json_write_array_end(writer);
+    json_write_key(writer, "serial");
+    json_write_cstring(writer, serial);
+    emit_instant(writer, "notBefore", from_ms);
+    emit_instant(writer, "notAfter", until_ms);
+    json_write_key(writer, "daysLeft");
+    json_write_i64(writer, ((int64_t)until_ms - (int64_t)cert_state->now_ms) / DAY_MS);
+    json_write_key(writer, "issuer");
+    emit_hash(writer, issuer);
+    json_write_key(writer, "fingerprint");
+    emit_hash(writer, certificate);
 }
 
-static void emit_ca(struct emit *emit, const struct cert_state *cert_state, X509 *ca,
-                    const char *status)
+static void emit_ca(struct json_writer *writer, const struct cert_state *cert_state,
+                    X509 *ca, const char *status)
 {
-    emit_object(emit);
-    emit_key(emit, "kind");
-    emit_cstring(emit, "ca");
-    emit_key(emit, "node");
-    emit_null(emit);
-    emit_key(emit, "nodeId");
-    emit_null(emit);
-    emit_key(emit, "state");
-    emit_null(emit);
-    emit_key(emit, "status");
-    emit_cstring(emit, status);
-    emit_certificate(emit, cert_state, ca, certificate_is_signed_by(ca, ca) ? ca : NULL);
-    emit_object_end(emit);
+    json_write_object(writer);
+    json_write_key(writer, "kind");
+    json_write_cstring(writer, "ca");
+    json_write_key(writer, "node");
+    json_write_null(writer);
+    json_write_key(writer, "nodeId");
+    json_write_null(writer);
+    json_write_key(writer, "state");
+    json_write_null(writer);
+    json_write_key(writer, "status");
+    json_write_cstring(writer, status);
+    emit_certificate(writer, cert_state, ca, certificate_is_signed_by(ca, ca) ? ca : NULL);
+    json_write_object_end(writer);
 }
 
 static const char *status_of(const struct cert_state *cert_state, X509 *certificate,
@@ -220,7 +222,7 @@ static const char *status_of(const struct cert_state *cert_state, X509 *certific
     return believes && judge(cert_state, certificate) == RENEWAL_NONE ? "current" : "due";
 }
 
-static void emit_node(struct emit *emit, const struct cert_state *cert_state,
+static void emit_node(struct json_writer *writer, const struct cert_state *cert_state,
                       const struct member_line *line)
 {
     X509 *certificate = NULL, *issuer = NULL;
@@ -232,19 +234,19 @@ static void emit_node(struct emit *emit, const struct cert_state *cert_state,
     else if (certificate != NULL && cert_state->other != NULL &&
              certificate_is_signed_by(certificate, cert_state->other))
         issuer = cert_state->other;
-    emit_object(emit);
-    emit_key(emit, "kind");
-    emit_cstring(emit, "node");
-    emit_key(emit, "node");
-    emit_cstring(emit, line->node->name);
-    emit_key(emit, "nodeId");
-    emit_u64_string(emit, line->id);
-    emit_key(emit, "state");
-    emit_cstring(emit, line->state);
-    emit_key(emit, "status");
-    emit_cstring(emit, status_of(cert_state, certificate, believes));
-    emit_certificate(emit, cert_state, certificate, issuer);
-    emit_object_end(emit);
+    json_write_object(writer);
+    json_write_key(writer, "kind");
+    json_write_cstring(writer, "node");
+    json_write_key(writer, "node");
+    json_write_cstring(writer, line->node->name);
+    json_write_key(writer, "nodeId");
+    json_write_u64_string(writer, line->id);
+    json_write_key(writer, "state");
+    json_write_cstring(writer, line->state);
+    json_write_key(writer, "status");
+    json_write_cstring(writer, status_of(cert_state, certificate, believes));
+    emit_certificate(writer, cert_state, certificate, issuer);
+    json_write_object_end(writer);
     certificate_free(certificate);
 }
 
@@ -253,26 +255,26 @@ static void list(struct request *request)
     const struct control *control = request->control;
     struct member_list members;
     struct cert_state cert_state;
-    struct emit emit;
+    struct json_writer writer;
 
     if (cert_state_init(&cert_state, control, &request->err) != GW_OK) {
         request_fail_error(request, &request->err);
         return;
     }
     members_gather(control, &members);
-    request_begin(request, &emit, control->visible->catalog.revision);
-    emit_key(&emit, "items");
-    emit_array(&emit);
-    emit_ca(&emit, &cert_state, cert_state.ca, "signing");
+    request_begin(request, &writer, control->visible->catalog.revision);
+    json_write_key(&writer, "items");
+    json_write_array(&writer);
+    emit_ca(&writer, &cert_state, cert_state.ca, "signing");
     if (cert_state.other != NULL)
-        emit_ca(&emit, &cert_state, cert_state.other,
+        emit_ca(&writer, &cert_state, cert_state.other,
                 cert_state.is_next ? "coming" : "leaving");
     for (size_t i = 0; i < members.count; i++) {
         if (members.lines[i].node != NULL)
-            emit_node(&emit, &cert_state, &members.lines[i]);
+            emit_node(&writer, &cert_state, &members.lines[i]);
     }
-    emit_array_end(&emit);
-    emit_object_end(&emit);
+    json_write_array_end(&writer);
+    json_write_object_end(&writer);
     cert_state_deinit(&cert_state);
     request_reply(request, 200, buffer_slice(&request->out));
 }
@@ -382,7 +384,7 @@ static enum result write_rotation_response(struct request *request, bool changed
     const struct slice prefix = SLICE("admin:");
     struct buffer certificate;
     EVP_PKEY *public_key = NULL;
-    struct emit emit;
+    struct json_writer writer;
 
     buffer_init(&certificate, 64u << 10);
     if (request->selector.size != 0 && slice_starts_with(request->actor, prefix) &&
@@ -391,18 +393,18 @@ static enum result write_rotation_response(struct request *request, bool changed
         cluster_ca_sign_admin(request->control, ca_pem, ca_key,
                               slice_from(request->actor, prefix.size), public_key,
                               &certificate, &request->err);
-    emit_init(&emit, &request->out, false);
-    emit_object(&emit);
-    emit_key(&emit, "changed");
-    emit_bool(&emit, changed);
-    emit_key(&emit, "ca");
-    emit_string(&emit, ca_pem);
-    emit_key(&emit, "certificate");
+    json_writer_init(&writer, &request->out, false);
+    json_write_object(&writer);
+    json_write_key(&writer, "changed");
+    json_write_bool(&writer, changed);
+    json_write_key(&writer, "ca");
+    json_write_string(&writer, ca_pem);
+    json_write_key(&writer, "certificate");
     if (certificate.size == 0)
-        emit_null(&emit);
+        json_write_null(&writer);
     else
-        emit_string(&emit, buffer_slice(&certificate));
-    emit_object_end(&emit);
+        json_write_string(&writer, buffer_slice(&certificate));
+    json_write_object_end(&writer);
     buffer_deinit(&certificate);
     key_free(public_key);
     return request->err.code;

@@ -208,14 +208,14 @@ enum result credentials_relay_tls(const struct credentials *credentials,
                                             .client = TLS_SERVER_CLIENT_REQUIRED,
                                             .client_ca =
                                                 buffer_slice(&used->authorities_pem),
-                                            .fellows_of = cluster_id,
+                                            .peer_cluster_id = cluster_id,
                                             .protocols = {TLS_RELAY}};
     const struct tls_upstream_config dial = {.verify = TLS_UPSTREAM_CHAIN,
                                              .ca = buffer_slice(&used->authorities_pem),
                                              .needs_1_3 = true,
                                              .chain = &chain,
                                              .key = used->key,
-                                             .fellows_of = cluster_id,
+                                             .peer_cluster_id = cluster_id,
                                              .protocols = {TLS_RELAY}};
     struct tls_server *made;
 
@@ -245,8 +245,8 @@ struct slice credentials_authorities_pem(const struct credentials *credentials)
     return buffer_slice(&credentials->used.authorities_pem);
 }
 
-void credentials_holding(const struct credentials *credentials,
-                         struct key_inventory_record *ret_record)
+void credentials_inventory(const struct credentials *credentials,
+                           struct key_inventory_record *ret_record)
 {
     *ret_record = (struct key_inventory_record){
         .id = credentials->control->options.identity.node_id,

@@ -23,8 +23,8 @@ const struct certificate_bundle *
 credentials_authorities(const struct credentials *credentials);
 struct slice credentials_authorities_pem(const struct credentials *credentials);
 /* Fills the key inventory to report. It is borrowed until the next install. */
-void credentials_holding(const struct credentials *credentials,
-                         struct key_inventory_record *ret_record);
+void credentials_inventory(const struct credentials *credentials,
+                           struct key_inventory_record *ret_record);
 
 /* Notes that this node's cluster keys have changed, so that they are reported. */
 void credentials_note_keys(struct credentials *credentials);

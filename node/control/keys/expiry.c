@@ -189,17 +189,17 @@ uint64_t expiry_of_node_s(const struct control *control, uint64_t id)
     const struct expiring *own = expiry_state(control);
     struct slice object = {NULL, 0};
     uint64_t until_s = 0;
-    struct wire wire;
+    struct unpack_reader reader;
     size_t count;
 
     /* The node's own certificate is the last item. */
     if (id == control->options.identity.node_id && own->count > 0) {
         object = slice_from_string(own->items[own->count - 1].object);
         until_s = own->items[own->count - 1].until_s;
-    } else if (peer_status_find(control, id, SLICE("expiring"), &wire) &&
-               wire_read_array(&wire, &count)) {
-        while (count > 1 && wire_read_string(&wire, &object) &&
-               wire_read_u64(&wire, &until_s))
+    } else if (peer_status_find(control, id, SLICE("expiring"), &reader) &&
+               unpack_read_array(&reader, &count)) {
+        while (count > 1 && unpack_read_string(&reader, &object) &&
+               unpack_read_u64(&reader, &until_s))
             count -= 2;
     }
     return slice_starts_with(object, SLICE("node/")) ? until_s : 0;

@@ -43,17 +43,17 @@ static void refuse(struct joining *joining, enum result code, const char *senten
 
     joining->control->joins_refused++;
     log_event(LOG_WARN, "control", "join refused", LOG_SLICE("name", joining->name),
-              LOG_STR("code", result_word(code)), LOG_STR("why", sentence),
+              LOG_STR("code", result_name(code)), LOG_STR("why", sentence),
               LOG_MESSAGE("rejected a node's join request"));
     buffer_init(&out, 4096);
     pack_map(&out, 3);
     pack_text(&out, SLICE("ok"));
     pack_bool(&out, false);
     pack_text(&out, SLICE("code"));
-    pack_text(&out, slice_from_string(result_word(code)));
+    pack_text(&out, slice_from_string(result_name(code)));
     pack_text(&out, SLICE("text"));
     pack_text(&out, slice_from_string(sentence));
-    control_answer(joining->control, joining->forwarded, buffer_slice(&out));
+    control_respond(joining->control, joining->forwarded, buffer_slice(&out));
     buffer_deinit(&out);
     free(joining);
 }
@@ -77,26 +77,26 @@ static bool read_request(struct joining *joining)
                   {SLICE("replace"), &joining->replace, 8},
                   {SLICE("clock"), &joining->clock, 20},
                   {SLICE("format"), &joining->format, 8}};
-    struct wire wire;
+    struct unpack_reader reader;
     size_t count;
 
-    wire_init(&wire, slice_from(buffer_slice(&joining->forwarded->payload), 1));
-    if (!wire_read_map(&wire, &count))
+    unpack_reader_init(&reader, slice_from(buffer_slice(&joining->forwarded->payload), 1));
+    if (!unpack_read_map(&reader, &count))
         return false;
     for (size_t i = 0; i < count; i++) {
         struct slice key, value;
         bool taken = false;
-        if (!wire_read_string(&wire, &key))
+        if (!unpack_read_string(&reader, &key))
             return false;
         for (size_t f = 0; f < sizeof fields / sizeof fields[0] && !taken; f++) {
             if (!slice_equal(key, fields[f].key))
                 continue;
-            if (!wire_read_string(&wire, &value) || value.size > fields[f].max)
+            if (!unpack_read_string(&reader, &value) || value.size > fields[f].max)
                 return false;
             *fields[f].out = value;
             taken = true;
         }
-        if (!taken && !wire_skip(&wire, NULL))
+        if (!taken && !unpack_skip(&reader, NULL))
             return false;
     }
     return joining->secret.size == TOKEN_SECRET_SIZE && name_is_valid(joining->name) &&
@@ -144,7 +144,7 @@ static void send_credentials(struct joining *joining, uint64_t id)
         log_event(LOG_INFO, "control", "node joined", LOG_SLICE("name", joining->name),
                   LOG_U64("id", id), LOG_SLICE("region", joining->region),
                   LOG_MESSAGE("a node has joined the cluster"));
-        control_answer(control, joining->forwarded, buffer_slice(&out));
+        control_respond(control, joining->forwarded, buffer_slice(&out));
         free(joining);
     }
     buffer_wipe(&out);
@@ -329,8 +329,8 @@ static void on_leader_response(struct control_call *call)
     struct joining *joining = call->owner;
 
     if (call->member.result == GW_OK) {
-        control_answer(joining->control, joining->forwarded,
-                       buffer_slice(&call->member.reply));
+        control_respond(joining->control, joining->forwarded,
+                        buffer_slice(&call->member.reply));
         free(joining);
     } else if (call->member.result == GW_AGAIN) {
         propose(joining);
@@ -345,7 +345,7 @@ static void join_arrived(struct control *control, struct member_forwarded *forwa
     struct joining *joining = calloc(1, sizeof *joining);
 
     if (joining == NULL) {
-        control_answer(control, forwarded, (struct slice){0});
+        control_respond(control, forwarded, (struct slice){0});
         return;
     }
     joining->control = control;

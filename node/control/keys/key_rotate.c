@@ -156,28 +156,28 @@ static void on_resealed(struct write *write)
 }
 
 /* Applies the stored object again, so that the write path reseals it. */
-static void emit_sealed(struct emit *emit, const struct secret_keys *keys,
+static void emit_sealed(struct json_writer *writer, const struct secret_keys *keys,
                         const struct catalog *catalog)
 {
     const struct resource *resource;
     unsigned count = 0;
 
-    emit_object(emit);
-    emit_key(emit, "objects");
-    emit_array(emit);
+    json_write_object(writer);
+    json_write_key(writer, "objects");
+    json_write_array(writer);
     for (int kind = 0; kind < KIND_COUNT; kind++) {
         if (!kind_has_secrets((enum kind)kind))
             continue;
         catalog_each(catalog, kind, resource)
         {
             if (count < TURN_OBJECTS && secrets_of_are_old(keys, resource)) {
-                resource_emit(emit, resource, RESOURCE_EXPORT);
+                resource_emit(writer, resource, RESOURCE_EXPORT);
                 count++;
             }
         }
     }
-    emit_array_end(emit);
-    emit_object_end(emit);
+    json_write_array_end(writer);
+    json_write_object_end(writer);
 }
 
 /* Returns true while a change is in flight or is not visible here yet. */
@@ -186,7 +186,7 @@ static bool reseal_secrets(struct control *control, struct txn *txn)
     const struct secret_keys keys = {control->key, control->other_key,
                                      control->has_other_key};
     struct record_state state;
-    struct emit emit;
+    struct json_writer writer;
 
     if (key_rotate_state(control)->is_resealing || control->visible == NULL ||
         record_state_get(txn, &state) != GW_OK ||
@@ -199,8 +199,8 @@ static bool reseal_secrets(struct control *control, struct txn *txn)
         return true;
     reseal_batch->control = control;
     buffer_init(&reseal_batch->body, 0);
-    emit_init(&emit, &reseal_batch->body, false);
-    emit_sealed(&emit, &keys, &control->visible->catalog);
+    json_writer_init(&writer, &reseal_batch->body, false);
+    emit_sealed(&writer, &keys, &control->visible->catalog);
     write_init(&reseal_batch->write);
     reseal_batch->write.type = WRITE_APPLY;
     reseal_batch->write.body = buffer_slice(&reseal_batch->body);

@@ -199,7 +199,7 @@ static enum result unseal_next(const struct control *control, struct seal_key *r
     return err->code;
 }
 
-void keyring_do(struct control *control, enum keyring_request wish, keyring_fn done)
+void keyring_run_step(struct control *control, enum keyring_request wish, keyring_fn done)
 {
     struct keyring_job *work = calloc(1, sizeof *work);
     struct error err = ERROR_NONE;

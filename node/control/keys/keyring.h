@@ -27,9 +27,9 @@ enum keyring_request {
     KEYRING_LOST    /* this node has never had the current key */
 };
 enum keyring_request keyring_request(const struct control *control, struct txn *txn);
-/* keyring_do() performs one step at a time, and calls `done` with the result. */
+/* keyring_run_step() performs one step at a time, and calls `done` with the result. */
 typedef void (*keyring_fn)(struct control *control, const struct error *err);
-void keyring_do(struct control *control, enum keyring_request wish, keyring_fn done);
+void keyring_run_step(struct control *control, enum keyring_request wish, keyring_fn done);
 /* On the leader: proposes the next step of a rotation if all members are ready for it.
  * Returns false if it proposed nothing. */
 bool keyring_step(struct control *control);

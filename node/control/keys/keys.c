@@ -18,8 +18,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-static const struct form keys_export_form = {
-    .fields = {{"publicKey", FORM_TEXT, "The X25519 key to encrypt to, in base64.",
+static const struct body_fields keys_export_form = {
+    .fields = {{"publicKey", BODY_FIELD_TEXT, "The X25519 key to encrypt to, in base64.",
                 .is_required = true}},
     .refusal = GW_INVALID};
 
@@ -28,7 +28,7 @@ static void respond(struct request *request)
     const struct control *control = request->control;
     struct buffer public_key, sealed, text;
     char name[SEAL_NAME_SIZE];
-    struct emit emit;
+    struct json_writer writer;
 
     buffer_init(&public_key, 256);
     buffer_init(&sealed, 1024);
@@ -42,15 +42,15 @@ static void respond(struct request *request)
     }
     base64_encode(&text, buffer_slice(&sealed));
     seal_key_name(keyring_current(control), name);
-    emit_init(&emit, &request->out, false);
-    emit_object(&emit);
-    emit_key(&emit, "clusterId");
-    emit_cstring(&emit, control->options.identity.cluster_id);
-    emit_key(&emit, "keyName");
-    emit_cstring(&emit, name);
-    emit_key(&emit, "sealed");
-    emit_string(&emit, buffer_slice(&text));
-    emit_object_end(&emit);
+    json_writer_init(&writer, &request->out, false);
+    json_write_object(&writer);
+    json_write_key(&writer, "clusterId");
+    json_write_cstring(&writer, control->options.identity.cluster_id);
+    json_write_key(&writer, "keyName");
+    json_write_cstring(&writer, name);
+    json_write_key(&writer, "sealed");
+    json_write_string(&writer, buffer_slice(&text));
+    json_write_object_end(&writer);
     log_event(LOG_WARN, "control", "cluster key exported",
               LOG_SLICE("actor", request->actor), LOG_STR("key", name),
               LOG_MESSAGE("an admin exported the cluster key"));
@@ -153,7 +153,8 @@ static void keys_export(struct request *request)
 /* ---- rotation ---- */
 
 /* Emits a member's progress: the names of the keys that it has reported. */
-static void emit_member(struct emit *emit, struct txn *txn, const struct member_line *line)
+static void emit_member(struct json_writer *writer, struct txn *txn,
+                        const struct member_line *line)
 {
     struct key_inventory_record holding = {0};
     struct record record;
@@ -162,22 +163,22 @@ static void emit_member(struct emit *emit, struct txn *txn, const struct member_
         record_get(txn, key_inventory_record_key(line->id, key), &record) == GW_OK &&
         key_inventory_record_unpack(record.value, &holding);
 
-    emit_object(emit);
-    emit_key(emit, "node");
-    emit_cstring(emit, line->node->name);
-    emit_key(emit, "state");
-    emit_cstring(emit, line->state);
-    emit_key(emit, "key");
+    json_write_object(writer);
+    json_write_key(writer, "node");
+    json_write_cstring(writer, line->node->name);
+    json_write_key(writer, "state");
+    json_write_cstring(writer, line->state);
+    json_write_key(writer, "key");
     if (is_known)
-        emit_string(emit, holding.key);
+        json_write_string(writer, holding.key);
     else
-        emit_null(emit);
-    emit_key(emit, "otherKey");
+        json_write_null(writer);
+    json_write_key(writer, "otherKey");
     if (is_known && holding.other_key.size != 0)
-        emit_string(emit, holding.other_key);
+        json_write_string(writer, holding.other_key);
     else
-        emit_null(emit);
-    emit_object_end(emit);
+        json_write_null(writer);
+    json_write_object_end(writer);
 }
 
 static void status(struct request *request)
@@ -186,7 +187,7 @@ static void status(struct request *request)
     struct member_list members;
     struct record record;
     struct txn *txn;
-    struct emit emit;
+    struct json_writer writer;
     char name[SEAL_NAME_SIZE];
 
     seal_key_name(keyring_current(control), name);
@@ -197,19 +198,19 @@ static void status(struct request *request)
     bool is_taking = record_get(txn, KEYS_NEXT_KEY, &record) == GW_OK;
     bool is_changing = record_get(txn, KEYS_OLD_KEY, &record) == GW_OK;
     members_gather(control, &members);
-    request_begin(request, &emit, control->visible->catalog.revision);
-    emit_key(&emit, "key");
-    emit_cstring(&emit, name);
-    emit_key(&emit, "rotation");
-    emit_cstring(&emit, is_taking ? "taking" : is_changing ? "changing" : NULL);
-    emit_key(&emit, "items");
-    emit_array(&emit);
+    request_begin(request, &writer, control->visible->catalog.revision);
+    json_write_key(&writer, "key");
+    json_write_cstring(&writer, name);
+    json_write_key(&writer, "rotation");
+    json_write_cstring(&writer, is_taking ? "taking" : is_changing ? "changing" : NULL);
+    json_write_key(&writer, "items");
+    json_write_array(&writer);
     for (size_t i = 0; i < members.count; i++) {
         if (members.lines[i].node != NULL)
-            emit_member(&emit, txn, &members.lines[i]);
+            emit_member(&writer, txn, &members.lines[i]);
     }
-    emit_array_end(&emit);
-    emit_object_end(&emit);
+    json_write_array_end(&writer);
+    json_write_object_end(&writer);
     txn_abort(txn);
     request_reply(request, 200, buffer_slice(&request->out));
 }

@@ -40,7 +40,7 @@ static bool is_stale(const struct page *page)
 {
     struct error err;
 
-    return file_stamp_are_stale(&page->marks) ||
+    return file_stamp_has_changed(&page->marks) ||
            node_file_check(page->path, use_of(page), &err) != page->access;
 }
 
@@ -77,24 +77,24 @@ static void read_page(struct page *page)
             LOG_MESSAGE("could not read a file again; its previous content stays in use"));
 }
 
-static struct page *page_of(struct file_cache *pages, struct slice path, bool is_sent)
+static struct page *page_of(struct file_cache *cache, struct slice path, bool is_sent)
 {
-    for (size_t i = 0; i < pages->count; i++)
-        if (pages->items[i].is_sent == is_sent &&
-            slice_equal(slice_from_string(pages->items[i].path), path))
-            return &pages->items[i];
-    if (pages->count == pages->capacity) {
-        size_t capacity = pages->capacity == 0 ? 8 : 2 * pages->capacity;
-        struct page *grown = realloc(pages->items, capacity * sizeof *grown);
+    for (size_t i = 0; i < cache->count; i++)
+        if (cache->items[i].is_sent == is_sent &&
+            slice_equal(slice_from_string(cache->items[i].path), path))
+            return &cache->items[i];
+    if (cache->count == cache->capacity) {
+        size_t capacity = cache->capacity == 0 ? 8 : 2 * cache->capacity;
+        struct page *grown = realloc(cache->items, capacity * sizeof *grown);
         if (grown == NULL)
             return NULL;
-        pages->items = grown;
-        pages->capacity = capacity;
+        cache->items = grown;
+        cache->capacity = capacity;
     }
     char *copy = slice_to_string(path);
     if (copy == NULL)
         return NULL;
-    struct page *page = &pages->items[pages->count++];
+    struct page *page = &cache->items[cache->count++];
     *page = (struct page){.path = copy, .is_sent = is_sent};
     buffer_init(&page->marks, 0);
     buffer_init(&page->content, 0);
@@ -102,17 +102,17 @@ static struct page *page_of(struct file_cache *pages, struct slice path, bool is
 }
 
 /* Returns the file with its content for this compile, or NULL with `err` set. */
-static struct page *current_page(struct file_cache *pages, struct slice path, bool is_sent,
+static struct page *current_page(struct file_cache *cache, struct slice path, bool is_sent,
                                  struct error *err)
 {
-    struct page *page = page_of(pages, path, is_sent);
+    struct page *page = page_of(cache, path, is_sent);
 
     if (page == NULL) {
         error_set(err, GW_NO_MEMORY, "out of memory");
         return NULL;
     }
-    if (page->round != pages->round) {
-        page->round = pages->round;
+    if (page->round != cache->round) {
+        page->round = cache->round;
         page->copied = (struct slice){NULL, 0};
         if (!page->has_content || is_stale(page))
             read_page(page);
@@ -143,65 +143,65 @@ static enum result open_content(void *owner, const struct resource *resource,
                                 const char *path, const struct blob *blob,
                                 struct slice *ret_content, struct error *err)
 {
-    struct file_cache *pages = owner;
+    struct file_cache *cache = owner;
 
     if (blob->form == BLOB_NODE_FILE) {
-        const struct page *page = current_page(pages, blob->value, false, err);
+        const struct page *page = current_page(cache, blob->value, false, err);
         if (page == NULL)
             return err->code;
         *ret_content = buffer_slice(&page->content);
         return GW_OK;
     }
-    buffer_wipe(&pages->unsealed);
-    buffer_init(&pages->unsealed, SECRET_MAX);
-    if (secrets_read(&pages->keys, resource, path, blob, NULL, &pages->unsealed, err) !=
+    buffer_wipe(&cache->unsealed);
+    buffer_init(&cache->unsealed, SECRET_MAX);
+    if (secrets_read(&cache->keys, resource, path, blob, NULL, &cache->unsealed, err) !=
         GW_OK)
         return err->code;
-    *ret_content = buffer_slice(&pages->unsealed);
+    *ret_content = buffer_slice(&cache->unsealed);
     return GW_OK;
 }
 
-void file_cache_init(struct file_cache *pages)
+void file_cache_init(struct file_cache *cache)
 {
-    *pages = (struct file_cache){
-        .hooks = {.owner = pages, .read = read_file, .open = open_content}};
+    *cache = (struct file_cache){
+        .hooks = {.owner = cache, .read = read_file, .open = open_content}};
 }
 
-void file_cache_deinit(struct file_cache *pages)
+void file_cache_deinit(struct file_cache *cache)
 {
-    for (size_t i = 0; i < pages->count; i++)
-        page_deinit(&pages->items[i]);
-    free(pages->items);
-    pages->items = NULL;
-    pages->count = pages->capacity = 0;
-    buffer_wipe(&pages->unsealed);
-    secret_keys_wipe(&pages->keys);
+    for (size_t i = 0; i < cache->count; i++)
+        page_deinit(&cache->items[i]);
+    free(cache->items);
+    cache->items = NULL;
+    cache->count = cache->capacity = 0;
+    buffer_wipe(&cache->unsealed);
+    secret_keys_wipe(&cache->keys);
 }
 
-void file_cache_begin(struct file_cache *pages, const struct secret_keys *keys)
+void file_cache_begin(struct file_cache *cache, const struct secret_keys *keys)
 {
-    pages->keys = *keys;
-    buffer_wipe(&pages->unsealed);
-    for (size_t i = 0; i < pages->count;) {
-        if (pages->items[i].round == pages->round) {
+    cache->keys = *keys;
+    buffer_wipe(&cache->unsealed);
+    for (size_t i = 0; i < cache->count;) {
+        if (cache->items[i].round == cache->round) {
             i++;
             continue;
         }
-        page_deinit(&pages->items[i]);
-        pages->items[i] = pages->items[--pages->count];
+        page_deinit(&cache->items[i]);
+        cache->items[i] = cache->items[--cache->count];
     }
-    pages->round++;
+    cache->round++;
 }
 
-bool file_cache_are_stale(const struct file_cache *pages)
+bool file_cache_is_stale(const struct file_cache *cache)
 {
-    for (size_t i = 0; i < pages->count; i++)
-        if (is_stale(&pages->items[i]))
+    for (size_t i = 0; i < cache->count; i++)
+        if (is_stale(&cache->items[i]))
             return true;
     return false;
 }
 
-bool file_cache_are_there(const struct file_cache *pages)
+bool file_cache_has_files(const struct file_cache *cache)
 {
-    return pages->count > 0;
+    return cache->count > 0;
 }

@@ -27,12 +27,12 @@ struct file_cache {
     uint64_t round; /* counts compiles */
 };
 
-void file_cache_init(struct file_cache *pages);
-void file_cache_deinit(struct file_cache *pages);
+void file_cache_init(struct file_cache *cache);
+void file_cache_deinit(struct file_cache *cache);
 /* Call it before a compile. Frees the files that the last compile did not use. */
-void file_cache_begin(struct file_cache *pages, const struct secret_keys *keys);
+void file_cache_begin(struct file_cache *cache, const struct secret_keys *keys);
 /* Whether a file has changed. It calls stat() on each, so it runs on the thread pool. */
-bool file_cache_are_stale(const struct file_cache *pages);
-bool file_cache_are_there(const struct file_cache *pages);
+bool file_cache_is_stale(const struct file_cache *cache);
+bool file_cache_has_files(const struct file_cache *cache);
 
 #endif

@@ -98,7 +98,8 @@ void listen_sockets_free(struct listen_sockets *sockets)
     free(sockets);
 }
 
-bool listen_sockets_are_of(size_t socket, size_t sockets, unsigned worker, unsigned workers)
+bool listen_sockets_is_assigned(size_t socket, size_t sockets, unsigned worker,
+                                unsigned workers)
 {
     size_t own = sockets / workers * workers;
 

@@ -39,7 +39,7 @@ void listen_sockets_free(struct listen_sockets *sockets);
 /* Whether a worker accepts from a socket. The sockets are divided evenly, and all
  * workers share the remainder. Every queue thus has a worker, and no worker gets twice
  * the share of another. Pure. */
-bool listen_sockets_are_of(size_t socket, size_t sockets, unsigned worker,
-                           unsigned workers);
+bool listen_sockets_is_assigned(size_t socket, size_t sockets, unsigned worker,
+                                unsigned workers);
 
 #endif

@@ -68,32 +68,33 @@ static void listener_status_pack(struct control *control, struct buffer *status)
     pack_failures(publish_state(control), FAILURES_MAX, status);
 }
 
-static void emit_node_failures(struct emit *emit, struct wire *wire, const char *node,
-                               const struct change *change, bool *is_list_open)
+static void emit_node_failures(struct json_writer *writer, struct unpack_reader *reader,
+                               const char *node, const struct change *change,
+                               bool *is_list_open)
 {
     struct slice name, cause, bind, error;
     size_t count;
 
-    if (!wire_read_array(wire, &count))
+    if (!unpack_read_array(reader, &count))
         return;
     for (; count >= ITEMS_PER_FAILURE; count -= ITEMS_PER_FAILURE) {
-        if (!wire_read_string(wire, &name) || !wire_read_string(wire, &cause) ||
-            !wire_read_string(wire, &bind) || !wire_read_string(wire, &error))
+        if (!unpack_read_string(reader, &name) || !unpack_read_string(reader, &cause) ||
+            !unpack_read_string(reader, &bind) || !unpack_read_string(reader, &error))
             return;
         if (change_find(change, KIND_LISTENER, name) == NULL)
             continue;
         if (!*is_list_open) {
-            emit_key(emit, "failedListeners");
-            emit_array(emit);
+            json_write_key(writer, "failedListeners");
+            json_write_array(writer);
             *is_list_open = true;
         }
-        emit_object(emit);
-        emit_text(emit, "name", name);
-        emit_text(emit, "node", slice_from_string(node));
-        emit_text(emit, "bind", bind);
-        emit_text(emit, "cause", cause);
-        emit_text(emit, "error", error);
-        emit_object_end(emit);
+        json_write_object(writer);
+        json_write_text(writer, "name", name);
+        json_write_text(writer, "node", slice_from_string(node));
+        json_write_text(writer, "bind", bind);
+        json_write_text(writer, "cause", cause);
+        json_write_text(writer, "error", error);
+        json_write_object_end(writer);
     }
 }
 
@@ -105,7 +106,7 @@ static bool was_awaited(const struct request *request, uint64_t node_id)
     return false;
 }
 
-void listener_status_emit_failed(struct emit *emit, const struct request *request,
+void listener_status_emit_failed(struct json_writer *writer, const struct request *request,
                                  const struct change *change)
 {
     const struct control *control = request->control;
@@ -117,23 +118,23 @@ void listener_status_emit_failed(struct emit *emit, const struct request *reques
         return;
     buffer_init(&own, 0);
     pack_failures(publish_state(control), SIZE_MAX, &own);
-    emit->buffer->failed |= own.failed;
+    writer->buffer->failed |= own.failed;
     members_gather(control, &list);
     for (size_t i = 0; i < list.count; i++) {
         const struct member_line *line = &list.lines[i];
-        struct wire wire;
+        struct unpack_reader reader;
         /* The failures of a node that lags belong to an older configuration. */
         if (line->node == NULL || !was_awaited(request, line->id) ||
             line->served < request->wait_revision)
             continue;
         if (line->id == control->options.identity.node_id)
-            wire_init(&wire, buffer_slice(&own));
-        else if (!peer_status_find(control, line->id, SLICE(STATUS_KEY), &wire))
+            unpack_reader_init(&reader, buffer_slice(&own));
+        else if (!peer_status_find(control, line->id, SLICE(STATUS_KEY), &reader))
             continue;
-        emit_node_failures(emit, &wire, line->node->name, change, &is_list_open);
+        emit_node_failures(writer, &reader, line->node->name, change, &is_list_open);
     }
     if (is_list_open)
-        emit_array_end(emit);
+        json_write_array_end(writer);
     buffer_deinit(&own);
 }
 
@@ -143,29 +144,29 @@ static void listener_status_get(struct request *request)
     const struct node_entry *self = control_self(control);
     /* A client of the UNIX socket runs on this machine. */
     const bool is_local = self == NULL || slice_equal(request->actor, SLICE("socket"));
-    struct emit emit;
+    struct json_writer writer;
 
-    request_begin_own(request, &emit);
-    emit_text(&emit, "node", slice_from_string(control->options.identity.name));
-    emit_key(&emit, "items");
-    emit_array(&emit);
+    request_begin_own(request, &writer);
+    json_write_text(&writer, "node", slice_from_string(control->options.identity.name));
+    json_write_key(&writer, "items");
+    json_write_array(&writer);
     for (size_t i = 0; i < publish_state(control)->listener_count; i++) {
         const struct listener_entry *entry = &publish_state(control)->listeners[i];
         char address[NODE_ADDRESS_LIMIT + 16];
         host_port_outside(slice_from_string(entry->bind),
                           slice_from_string(is_local ? "127.0.0.1:1" : self->admin),
                           address, sizeof address);
-        emit_object(&emit);
-        emit_text(&emit, "name", slice_from_string(entry->name));
-        emit_text(&emit, "bind", slice_from_string(entry->bind));
-        emit_text(&emit, "address", slice_from_string(address));
-        emit_text(&emit, "state",
-                  entry->state == LISTENER_OPEN ? SLICE("open") : SLICE("failed"));
-        emit_text(&emit, "error", slice_from_string(entry->why));
-        emit_object_end(&emit);
+        json_write_object(&writer);
+        json_write_text(&writer, "name", slice_from_string(entry->name));
+        json_write_text(&writer, "bind", slice_from_string(entry->bind));
+        json_write_text(&writer, "address", slice_from_string(address));
+        json_write_text(&writer, "state",
+                        entry->state == LISTENER_OPEN ? SLICE("open") : SLICE("failed"));
+        json_write_text(&writer, "error", slice_from_string(entry->why));
+        json_write_object_end(&writer);
     }
-    emit_array_end(&emit);
-    emit_object_end(&emit);
+    json_write_array_end(&writer);
+    json_write_object_end(&writer);
     request_reply(request, 200, buffer_slice(&request->out));
 }
 

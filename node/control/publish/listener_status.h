@@ -11,7 +11,7 @@
 
 /* Emits the key "failedListeners" with the Listeners of `change` that failed on a node that
  * `request` has waited for. Emits nothing if there are none. */
-void listener_status_emit_failed(struct emit *emit, const struct request *request,
+void listener_status_emit_failed(struct json_writer *writer, const struct request *request,
                                  const struct change *change);
 
 #endif

@@ -131,7 +131,7 @@ static size_t fill_rows(struct listener_entry *entry, unsigned worker, unsigned 
     size_t count = 0;
 
     for (size_t s = 0; entry->has_new_sockets && s < sockets->count; s++) {
-        if (!listen_sockets_are_of(s, sockets->count, worker, workers))
+        if (!listen_sockets_is_assigned(s, sockets->count, worker, workers))
             continue;
         int fd = fcntl(sockets->items[s].fd, F_DUPFD_CLOEXEC, 3);
         if (fd < 0) {

@@ -89,7 +89,7 @@ static void names_changed(void *owner)
     /* During start-up, publish_first() waits for them. */
     if (!control->is_started)
         return;
-    resolver_tell(control);
+    resolver_report(control);
     publish_start(control);
 }
 
@@ -125,7 +125,7 @@ static enum result publish_open(struct control *control, struct error *err)
     if (control->jwks_fetch == NULL)
         return error_set(err, GW_NO_MEMORY, "out of memory");
     jwks_fetch_open_cache(control->jwks_fetch, control->options.data_dir);
-    tls_maker_init(&publish_state(control)->maker);
+    tls_contexts_init(&publish_state(control)->maker);
     file_cache_init(&publish_state(control)->pages);
     return GW_OK;
 }
@@ -149,7 +149,7 @@ static struct compile_options options_for(struct control *control, uint64_t revi
     const struct secret_keys keys = {control->key, control->other_key,
                                      control->has_other_key};
 
-    tls_maker_begin(&publish->maker, &keys);
+    tls_contexts_begin(&publish->maker, &keys);
     file_cache_begin(&publish->pages, &keys);
     publish->jwks_fetch_version = jwks_fetch_version(control->jwks_fetch);
     memcpy(publish->region, control->region, sizeof publish->region);
@@ -161,7 +161,7 @@ static struct compile_options options_for(struct control *control, uint64_t revi
                                     .node_region = slice_from_string(publish->region),
                                     .node_zone = slice_from_string(publish->zone),
                                     .is_witness = control_is_witness(control),
-                                    .alone_ms = control_lag_ms(control),
+                                    .no_quorum_ms = control_lag_ms(control),
                                     .health_state = control->health_state,
                                     .discovered = publish->discovered,
                                     .compile_filters = control->side.compile_filters,
@@ -392,7 +392,7 @@ static void publish_alone(struct control *control)
 {
     if (control->visible != NULL &&
         has_crossed_fail_closed(&control->visible->catalog,
-                                publish_state(control)->options.alone_ms,
+                                publish_state(control)->options.no_quorum_ms,
                                 control_lag_ms(control)))
         publish_again(control);
 }
@@ -437,8 +437,9 @@ static void file_check_run(struct job *job)
 {
     struct control *control = job->owner;
 
-    publish_state(control)->is_stale = tls_maker_is_stale(&publish_state(control)->maker) ||
-                                       file_cache_are_stale(&publish_state(control)->pages);
+    publish_state(control)->is_stale =
+        tls_contexts_is_stale(&publish_state(control)->maker) ||
+        file_cache_is_stale(&publish_state(control)->pages);
 }
 
 static void file_check_done(struct job *job)
@@ -459,8 +460,9 @@ static void start_file_check(struct control *control)
 
     if (publish->compiling != NULL || publish->is_looking || control->is_draining)
         return;
-    tls_maker_correct_clock(&publish->maker, clocks_correction_ms(control));
-    if (!tls_maker_may_be_stale(&publish->maker) && !file_cache_are_there(&publish->pages))
+    tls_contexts_correct_clock(&publish->maker, clocks_correction_ms(control));
+    if (!tls_contexts_may_be_stale(&publish->maker) &&
+        !file_cache_has_files(&publish->pages))
         return;
     publish->is_looking = true;
     job_start(&publish->look, control->loop, file_check_run, file_check_done, control);
@@ -474,7 +476,7 @@ static void publish_close(struct control *control)
     publish_state(control)->fresh = NULL;
     discovered_unref(publish_state(control)->discovered);
     publish_state(control)->discovered = NULL;
-    tls_maker_deinit(&publish_state(control)->maker);
+    tls_contexts_deinit(&publish_state(control)->maker);
     file_cache_deinit(&publish_state(control)->pages);
     jwks_fetch_free(control->jwks_fetch);
     control->jwks_fetch = NULL;

@@ -21,7 +21,7 @@ struct publish {
     struct job job;
     struct catalog_version *compiling; /* NULL: no compile is running */
     struct compile_options options;
-    struct tls_maker maker;
+    struct tls_contexts maker;
     struct file_cache pages;
     char region[64], zone[64];
     struct relay_peers relays;

@@ -66,7 +66,7 @@ void relay_peers_set_tls(struct control *control, struct tls_server *serve,
 void relay_peers_take(struct control *control)
 {
     struct relay_peers *relays = &publish_state(control)->relays;
-    struct tls_maker *maker = &publish_state(control)->maker;
+    struct tls_contexts *maker = &publish_state(control)->maker;
 
     relays->is_stale = false;
     relays->count = 0;
@@ -87,8 +87,8 @@ void relay_peers_take(struct control *control)
     maker->relay_dial = tls_upstream_ref(relays->dial);
 }
 
-void relay_peers_weigh(struct control *control, struct slice node, bool is_there,
-                       uint64_t busy)
+void relay_peers_set_load(struct control *control, struct slice node, bool is_there,
+                          uint64_t busy)
 {
     char key[80];
     int size = snprintf(key, sizeof key, "@%.*s", SLICE_ARG(node));
@@ -99,7 +99,7 @@ void relay_peers_weigh(struct control *control, struct slice node, bool is_there
                                                 : HEADROOM_BUSY_ALL - (uint32_t)busy;
 
     if (slot != NULL)
-        health_slot_say(slot, &(struct health_slot_word){.share = room});
+        health_slot_publish(slot, &(struct health_decision){.share = room});
     health_slot_unref(control->health_state, slot);
 }
 

@@ -14,11 +14,11 @@ struct tls_upstream;
 struct tls_server;
 
 struct relay_peers {
-    struct relay_gateway gateways[MEMBER_PEERS]; /* of the last compile */
+    struct relay_gateway gateways[PEER_MAX]; /* of the last compile */
     size_t count;
-    struct node_entry nodes[MEMBER_PEERS]; /* own the strings of `gateways` */
-    bool is_stale;                         /* changed since the last compile */
-    struct tls_server *serve;              /* owned references; NULL: none yet */
+    struct node_entry nodes[PEER_MAX]; /* own the strings of `gateways` */
+    bool is_stale;                     /* changed since the last compile */
+    struct tls_server *serve;          /* owned references; NULL: none yet */
     struct tls_upstream *dial;
 };
 
@@ -30,8 +30,8 @@ void relay_peers_follow(struct control *control);
 /* Updates the gateways. Call it before a compile. */
 void relay_peers_take(struct control *control);
 /* Publishes a node's spare capacity to the workers. It needs no compile. */
-void relay_peers_weigh(struct control *control, struct slice node, bool is_there,
-                       uint64_t busy);
+void relay_peers_set_load(struct control *control, struct slice node, bool is_there,
+                          uint64_t busy);
 void relay_peers_close(struct control *control);
 
 #endif

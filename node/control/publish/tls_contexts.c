@@ -40,7 +40,7 @@ struct tls_made {
 
 /* A context that is being built. */
 struct context_build {
-    struct tls_maker *maker;
+    struct tls_contexts *maker;
     const struct catalog *catalog;
     const char *what; /* "listener" */
     struct slice name;
@@ -64,7 +64,7 @@ static struct issuance issuance_retry(void)
     return (struct issuance){.renew_ms = time_wall_ms() + RENEWAL_RETRY_MS};
 }
 
-void tls_maker_correct_clock(struct tls_maker *maker, int64_t correction_ms)
+void tls_contexts_correct_clock(struct tls_contexts *maker, int64_t correction_ms)
 {
     if (llabs(correction_ms - maker->correction_ms) < CLOCK_TOLERANCE_MS)
         return;
@@ -76,15 +76,16 @@ void tls_maker_correct_clock(struct tls_maker *maker, int64_t correction_ms)
 
 /* --- files ---------------------------------------------------------------- */
 
-bool tls_maker_is_stale(const struct tls_maker *maker)
+bool tls_contexts_is_stale(const struct tls_contexts *maker)
 {
     for (size_t i = 0; i < maker->count; i++)
-        if (file_stamp_are_stale(&maker->made[i].files) || is_renewal_due(&maker->made[i]))
+        if (file_stamp_has_changed(&maker->made[i].files) ||
+            is_renewal_due(&maker->made[i]))
             return true;
     return false;
 }
 
-bool tls_maker_may_be_stale(const struct tls_maker *maker)
+bool tls_contexts_may_be_stale(const struct tls_contexts *maker)
 {
     for (size_t i = 0; i < maker->count; i++)
         if (maker->made[i].files.size > 0 || is_renewal_due(&maker->made[i]))
@@ -103,7 +104,8 @@ static void made_deinit(struct tls_made *made)
     buffer_deinit(&made->files);
 }
 
-static struct tls_made *find_made(struct tls_maker *maker, bool is_dial, struct slice name)
+static struct tls_made *find_made(struct tls_contexts *maker, bool is_dial,
+                                  struct slice name)
 {
     for (size_t i = 0; i < maker->count; i++)
         if (maker->made[i].is_dial == is_dial &&
@@ -125,7 +127,7 @@ static bool is_current(const struct tls_made *made,
     return is_same_basis(made, context_build) &&
            slice_equal(buffer_slice(&made->keys),
                        slice_from_string(context_build->maker->keys_name)) &&
-           !file_stamp_are_stale(&made->files) && !is_renewal_due(made);
+           !file_stamp_has_changed(&made->files) && !is_renewal_due(made);
 }
 
 /* Takes the buffers and references. A context that cannot be cached is rebuilt in
@@ -133,7 +135,7 @@ static bool is_current(const struct tls_made *made,
 static void keep_made(struct context_build *context_build, bool is_dial,
                       struct tls_server *serve, struct tls_upstream *dial)
 {
-    struct tls_maker *maker = context_build->maker;
+    struct tls_contexts *maker = context_build->maker;
     struct tls_made *made = find_made(maker, is_dial, context_build->name);
 
     if (made == NULL && maker->count == maker->capacity) {
@@ -347,7 +349,7 @@ static void set_protocols(const struct listener_spec *spec, const char **protoco
     }
 }
 
-static void set_tickets(const struct tls_maker *maker, struct tls_tickets *tickets)
+static void set_tickets(const struct tls_contexts *maker, struct tls_tickets *tickets)
 {
     tls_ticket_secret(&maker->keys.key, &tickets->secrets[0]);
     tickets->count = 1;
@@ -553,7 +555,7 @@ static enum result dial(void *owner, const struct catalog *catalog, struct slice
 static bool relay(void *owner, struct tls_server **ret_serve,
                   struct tls_upstream **ret_dial)
 {
-    const struct tls_maker *maker = owner;
+    const struct tls_contexts *maker = owner;
 
     if (maker->relay_serve == NULL || maker->relay_dial == NULL)
         return false;
@@ -564,17 +566,17 @@ static bool relay(void *owner, struct tls_server **ret_serve,
 
 /* --- life cycle ----------------------------------------------------------- */
 
-void tls_maker_init(struct tls_maker *maker)
+void tls_contexts_init(struct tls_contexts *maker)
 {
-    *maker = (struct tls_maker){.hooks = {.owner = maker,
-                                          .serve = serve,
-                                          .dial = dial,
-                                          .relay = relay,
-                                          .unserve = tls_server_unref,
-                                          .undial = tls_upstream_unref}};
+    *maker = (struct tls_contexts){.hooks = {.owner = maker,
+                                             .serve = serve,
+                                             .dial = dial,
+                                             .relay = relay,
+                                             .unserve = tls_server_unref,
+                                             .undial = tls_upstream_unref}};
 }
 
-void tls_maker_deinit(struct tls_maker *maker)
+void tls_contexts_deinit(struct tls_contexts *maker)
 {
     for (size_t i = 0; i < maker->count; i++)
         made_deinit(&maker->made[i]);
@@ -588,7 +590,7 @@ void tls_maker_deinit(struct tls_maker *maker)
     secret_keys_wipe(&maker->keys);
 }
 
-void tls_maker_begin(struct tls_maker *maker, const struct secret_keys *keys)
+void tls_contexts_begin(struct tls_contexts *maker, const struct secret_keys *keys)
 {
     char name[SEAL_NAME_SIZE], other[SEAL_NAME_SIZE] = "";
 

@@ -18,7 +18,7 @@
 
 struct tls_made;
 
-struct tls_maker {
+struct tls_contexts {
     struct compile_tls hooks;
     struct secret_keys keys; /* for the next compile */
     struct tls_made *made;   /* owned */
@@ -30,17 +30,17 @@ struct tls_maker {
     char keys_name[64];
 };
 
-void tls_maker_init(struct tls_maker *maker);
-void tls_maker_deinit(struct tls_maker *maker);
+void tls_contexts_init(struct tls_contexts *maker);
+void tls_contexts_deinit(struct tls_contexts *maker);
 /* Call it before a compile, with the current keys. Frees the contexts that the last
  * compile did not use. */
-void tls_maker_begin(struct tls_maker *maker, const struct secret_keys *keys);
+void tls_contexts_begin(struct tls_contexts *maker, const struct secret_keys *keys);
 /* Sets the clock correction for internal certificates. A change makes them due. */
-void tls_maker_correct_clock(struct tls_maker *maker, int64_t correction_ms);
+void tls_contexts_correct_clock(struct tls_contexts *maker, int64_t correction_ms);
 /* Returns whether a file has changed or an internal certificate is due for renewal. Calls
  * stat() on each file, so it runs on the pool. */
-bool tls_maker_is_stale(const struct tls_maker *maker);
-/* Returns whether tls_maker_is_stale() has anything to check. Does no I/O. */
-bool tls_maker_may_be_stale(const struct tls_maker *maker);
+bool tls_contexts_is_stale(const struct tls_contexts *maker);
+/* Returns whether tls_contexts_is_stale() has anything to check. Does no I/O. */
+bool tls_contexts_may_be_stale(const struct tls_contexts *maker);
 
 #endif

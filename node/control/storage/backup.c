@@ -113,8 +113,8 @@ void backup_write_run(struct backup_write *write)
 struct sending {
     struct list_link link;
     struct control *control;
-    struct request *request; /* until the file is written */
-    struct http_call *call;  /* after that */
+    struct request *request;          /* until the file is written */
+    struct http_server_request *call; /* after that */
     struct backup_write write;
     uint64_t sent, moved_ms;
 };
@@ -131,23 +131,23 @@ static void sending_free(struct sending *stream)
 /* Ends the response. A client detects a truncated body by its declared length. */
 static void sending_end(struct sending *stream)
 {
-    struct http_call *call = stream->call;
+    struct http_server_request *request = stream->call;
 
-    call->context = NULL;
-    call->on_drain = NULL;
-    call->on_gone = NULL;
+    request->context = NULL;
+    request->on_drain = NULL;
+    request->on_gone = NULL;
     sending_free(stream);
-    http_server_reply_end(call);
+    http_server_reply_end(request);
 }
 
-static void sending_gone(struct http_call *call)
+static void sending_gone(struct http_server_request *request)
 {
-    sending_end(call->context);
+    sending_end(request->context);
 }
 
-static void sending_pump(struct http_call *call)
+static void sending_pump(struct http_server_request *request)
 {
-    struct sending *stream = call->context;
+    struct sending *stream = request->context;
     char piece[PIECE_BYTES];
 
     while (stream->sent < stream->write.size) {
@@ -161,7 +161,7 @@ static void sending_pump(struct http_call *call)
                 LOG_MESSAGE("could not read the backup file; the download is incomplete"));
             break;
         }
-        enum result result = http_server_reply_write(call, slice_of(piece, (size_t)n));
+        enum result result = http_server_reply_write(request, slice_of(piece, (size_t)n));
         if (result == GW_LIMIT)
             return; /* until the connection drains */
         if (result != GW_OK)

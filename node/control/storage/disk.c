@@ -54,7 +54,7 @@ static void notify_member(struct control *control, uint64_t successor)
 /* Rejects a call to the member for lack of disk space, and returns true after it has
  * posted the call back. The result is GW_NOT_LEADER if another node is about to lead,
  * and GW_DISK_LOW if none can. */
-static bool disk_refuses(struct control *control, struct member_call *call)
+static bool disk_refuses(struct control *control, struct member_request *call)
 {
     struct command_header header;
     struct slice body;
@@ -123,7 +123,7 @@ static void old_closed(struct job *job)
     struct control *control = job->owner;
 
     disk_state(control)->old = NULL;
-    disk_state(control)->is_back_under_way = false;
+    disk_state(control)->is_recovering = false;
     if (!control->is_ending)
         start_again(control);
 }
@@ -141,7 +141,7 @@ static void probe_write(struct job *job)
 {
     struct control *control = job->owner;
 
-    disk_state(control)->proved = env_prove(control->env);
+    disk_state(control)->probe_result = env_probe_write(control->env);
 }
 
 static void proved(struct job *job)
@@ -149,7 +149,7 @@ static void proved(struct job *job)
     struct control *control = job->owner;
     struct disk *disk = disk_state(control);
 
-    if (disk->proved == GW_OK && !control->is_ending) {
+    if (disk->probe_result == GW_OK && !control->is_ending) {
         if (control->is_health_up)
             control->health.member(control->health.owner, NULL, 0);
         disk->old = control->member;
@@ -157,12 +157,12 @@ static void proved(struct job *job)
         job_start(&disk->job, control->loop, close_old, old_closed, control);
         return;
     }
-    disk->is_back_under_way = false;
-    if (disk->proved == GW_OK || disk->proved == GW_DISK_LOW)
+    disk->is_recovering = false;
+    if (disk->probe_result == GW_OK || disk->probe_result == GW_DISK_LOW)
         return; /* retried later */
-    disk->is_hopeless = true;
+    disk->is_broken = true;
     log_event(LOG_ERROR, "disk", "the disk has room again and takes no write",
-              LOG_STR("why", result_text(disk->proved)),
+              LOG_STR("why", result_text(disk->probe_result)),
               LOG_STR("next", "repair the disk, then restart this node"),
               LOG_MESSAGE("the disk has free space again, but a test write failed"));
 }
@@ -171,7 +171,7 @@ static void recover_member(struct control *control, uint64_t now_ms)
 {
     struct disk *disk = disk_state(control);
 
-    if (!control->is_halted || disk->is_back_under_way || disk->is_hopeless ||
+    if (!control->is_halted || disk->is_recovering || disk->is_broken ||
         control->is_ending || (disk->tried_ms != 0 && now_ms - disk->tried_ms < TRY_MS))
         return;
     if (control->member != NULL &&
@@ -183,7 +183,7 @@ static void recover_member(struct control *control, uint64_t now_ms)
         start_again(control);
         return;
     }
-    disk->is_back_under_way = true;
+    disk->is_recovering = true;
     job_start(&disk->job, control->loop, probe_write, proved, control);
 }
 
@@ -220,7 +220,7 @@ static void disk_tick(struct control *control, uint64_t now_ms)
 /* Waits until no job is in progress. Call it before the loop ends. */
 static void disk_settle(struct control *control)
 {
-    while (disk_state(control)->is_back_under_way)
+    while (disk_state(control)->is_recovering)
         uv_run(control->loop, UV_RUN_ONCE);
 }
 

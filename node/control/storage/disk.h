@@ -18,10 +18,10 @@ struct member;
 
 struct disk {
     uint64_t free_bytes;
-    bool is_back_under_way; /* the old member is closed or closing */
-    bool is_hopeless;       /* the disk is broken, not just full */
+    bool is_recovering; /* the old member is closed or closing */
+    bool is_broken;     /* the disk is broken, not just full */
     struct job job;
-    enum result proved;
+    enum result probe_result;
     struct member *old;
     uint64_t successor;        /* as last passed to the member; 0: none */
     uint64_t tried_ms;         /* the last attempt to restart the member; 0: never */

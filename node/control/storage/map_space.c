@@ -55,23 +55,24 @@ static void map_space_pack(struct control *control, struct buffer *status)
 /* Returns false for an older version, and before the first measurement. */
 static bool report_of(const struct control *control, uint64_t id, struct report *ret_report)
 {
-    struct wire wire;
+    struct unpack_reader reader;
 
     *ret_report = (struct report){map_space_state(control)->usage.map_bytes,
                                   map_space_state(control)->level};
     if (id == control->options.identity.node_id)
         return ret_report->limit_bytes != 0;
-    return peer_status_find(control, id, SLICE("mapSize"), &wire) &&
-           wire_read_u64(&wire, &ret_report->limit_bytes) && ret_report->limit_bytes != 0 &&
-           peer_status_find(control, id, SLICE("mapLevel"), &wire) &&
-           wire_read_u64(&wire, &ret_report->level);
+    return peer_status_find(control, id, SLICE("mapSize"), &reader) &&
+           unpack_read_u64(&reader, &ret_report->limit_bytes) &&
+           ret_report->limit_bytes != 0 &&
+           peer_status_find(control, id, SLICE("mapLevel"), &reader) &&
+           unpack_read_u64(&reader, &ret_report->level);
 }
 
 /* The size that this node and a majority of the available voters can hold. A minority with
  * a smaller setting halts on its own and does not block changes. */
 static uint64_t cluster_limit(const struct control *control)
 {
-    uint64_t limits[MEMBER_PEERS], limit = map_space_state(control)->usage.map_bytes;
+    uint64_t limits[PEER_MAX], limit = map_space_state(control)->usage.map_bytes;
     struct member_list list;
     struct report report;
     unsigned count = 0;
@@ -184,7 +185,7 @@ struct cost {
 };
 
 /* Returns false if the call is not a change of the configuration. */
-static bool cost_of(struct control *control, const struct member_call *call,
+static bool cost_of(struct control *control, const struct member_request *call,
                     struct cost *ret_cost)
 {
     struct transaction_item *items;
@@ -228,7 +229,7 @@ static bool fits(const struct env_usage *usage, uint64_t limit_bytes, struct cos
            (can_reuse || usage->used_bytes + bytes <= limit_bytes - reserve / 4);
 }
 
-bool map_space_refuses(struct control *control, struct member_call *call,
+bool map_space_refuses(struct control *control, struct member_request *call,
                        map_space_pending_fn *in_flight_bytes)
 {
     struct map_space *space = map_space_state(control);

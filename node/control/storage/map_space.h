@@ -13,7 +13,7 @@
 
 struct control;
 struct findings;
-struct member_call;
+struct member_request;
 
 /* The numbers are sent to peers. */
 enum map_level { MAP_LEVEL_OK, MAP_LEVEL_NEARLY_FULL, MAP_LEVEL_FULL };
@@ -30,9 +30,9 @@ struct map_space {
 
 /* Returns the bytes that proposed changes other than `call` may still add. */
 typedef uint64_t map_space_pending_fn(struct control *control,
-                                      const struct member_call *call);
+                                      const struct member_request *call);
 /* Rejects a change that does not fit. True: the call has been returned with GW_MAP_FULL. */
-bool map_space_refuses(struct control *control, struct member_call *call,
+bool map_space_refuses(struct control *control, struct member_request *call,
                        map_space_pending_fn *in_flight_bytes);
 
 /* Adds the findings of this module. */

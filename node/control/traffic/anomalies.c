@@ -52,12 +52,12 @@ static bool is_news(struct anomaly_state *state, struct slice object, struct sli
 {
     const uint64_t what = hash_stable_seeded(object, hash_stable(signal));
 
-    for (unsigned i = 0; i < ANOMALIES_TOLD; i++)
+    for (unsigned i = 0; i < ANOMALIES_RECENT; i++)
         if (state->told[i].what == what && state->told[i].at_ms + AGAIN_MS > now_ms)
             return false;
     state->told[state->next_told].what = what;
     state->told[state->next_told].at_ms = now_ms;
-    state->next_told = (state->next_told + 1) % ANOMALIES_TOLD;
+    state->next_told = (state->next_told + 1) % ANOMALIES_RECENT;
     return true;
 }
 
@@ -69,11 +69,11 @@ static void note(struct control *control, struct slice object, struct slice sign
     if (from == NULL || control->nodes.format < FORMAT_ANOMALIES ||
         !is_news(anomaly_state(control), object, signal, control_now_ms(control)))
         return;
-    events_tell(control, &(struct event){.type = EVENT_ANOMALY,
-                                         .object = object,
-                                         .region = slice_from_string(from->region),
-                                         .value = signal,
-                                         .message = message});
+    events_record(control, &(struct event){.type = EVENT_ANOMALY,
+                                           .object = object,
+                                           .region = slice_from_string(from->region),
+                                           .value = signal,
+                                           .message = message});
 }
 
 /* Handles a report from another node ('E'). */
@@ -86,7 +86,7 @@ static void anomalies_receive(struct control *control, struct member_forwarded *
                  message = unpack_text(&in, TEXT_SIZE);
     if (unpack_done(&in) && control_is_leader(control))
         note(control, object, signal, message, forwarded->from);
-    control_answer(control, forwarded, (struct slice){"", 0});
+    control_respond(control, forwarded, (struct slice){"", 0});
 }
 
 /* ---- each node ---- */
@@ -207,7 +207,7 @@ static void check_route(struct control *control, const struct plan *plan, uint64
 static void report_for_ban(struct control *control, const struct plan *plan,
                            const struct route_stat_report *report, uint64_t now_ms)
 {
-    struct strike strike = {
+    struct ban_candidate strike = {
         .client = report->client,
         .count = report->sample.requests,
         .rules = {.after = plan->anomaly->least == 0 ? 1 : plan->anomaly->least,
@@ -217,7 +217,7 @@ static void report_for_ban(struct control *control, const struct plan *plan,
 
     snprintf(strike.why, sizeof strike.why, "anomaly on Route/%.*s",
              SLICE_ARG(plan->route));
-    bans_accuse(control, &strike, now_ms);
+    bans_report(control, &strike, now_ms);
 }
 
 static void count_client(struct control *control, uint32_t place)

@@ -13,7 +13,7 @@
 struct control;
 struct watched_client;
 
-#define ANOMALIES_TOLD 64
+#define ANOMALIES_RECENT 64
 
 struct anomaly_state {
     struct table routes;            /* struct watched_route by id; owned */
@@ -24,7 +24,7 @@ struct anomaly_state {
     uint64_t found, dropped;
     struct {
         uint64_t what, at_ms;
-    } told[ANOMALIES_TOLD]; /* on the leader: recent events */
+    } told[ANOMALIES_RECENT]; /* on the leader: recent events */
     unsigned next_told;
 };
 

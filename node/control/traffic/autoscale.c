@@ -78,11 +78,11 @@ static void report_change(struct control *control, const struct autoscale_item *
     snprintf(value, sizeof value, "%u", item->autoscale.desired);
     snprintf(message, sizeof message, "previously %u; its nodes are %u %% busy", before,
              item->busy / 100);
-    events_tell(control, &(struct event){.type = EVENT_DESIRED_NODES,
-                                         .object = slice_from_string(object),
-                                         .region = slice_from_string(item->name),
-                                         .value = slice_from_string(value),
-                                         .message = slice_from_string(message)});
+    events_record(control, &(struct event){.type = EVENT_DESIRED_NODES,
+                                           .object = slice_from_string(object),
+                                           .region = slice_from_string(item->name),
+                                           .value = slice_from_string(value),
+                                           .message = slice_from_string(message)});
     log_event(LOG_INFO, "control", "nodes wanted", LOG_STR("region", item->name),
               LOG_U64("nodes", item->autoscale.desired), LOG_U64("before", before),
               LOG_U64("busy_percent", item->busy / 100),
@@ -124,16 +124,17 @@ static void lead(struct control *control)
 static void follow(struct control *control)
 {
     struct autoscale_state *state = autoscale_state(control);
-    struct wire wire;
+    struct unpack_reader reader;
     size_t count;
     struct slice name;
     uint64_t desired;
 
-    if (!leader_status_find(control, SLICE("wanted"), &wire) ||
-        !wire_read_array(&wire, &count))
+    if (!leader_status_find(control, SLICE("wanted"), &reader) ||
+        !unpack_read_array(&reader, &count))
         return;
     state->count = 0;
-    for (; count > 1 && wire_read_string(&wire, &name) && wire_read_u64(&wire, &desired);
+    for (; count > 1 && unpack_read_string(&reader, &name) &&
+           unpack_read_u64(&reader, &desired);
          count -= 2) {
         struct autoscale_item *item = item_of(state, name);
         if (item != NULL)

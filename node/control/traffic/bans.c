@@ -18,7 +18,7 @@
 #define TELL_MAX  32
 
 struct local_ban {
-    struct strike strike;
+    struct ban_candidate strike;
     uint64_t seen_ms, until_ms; /* monotonic */
     uint64_t told_term;         /* term whose leader has the report; 0: none */
 };
@@ -26,7 +26,8 @@ struct local_ban {
 /* ---- local bans ---- */
 
 /* False: the table is full. */
-static bool keep(struct ban_state *state, const struct strike *strike, uint64_t now_ms)
+static bool keep(struct ban_state *state, const struct ban_candidate *strike,
+                 uint64_t now_ms)
 {
     struct local_ban *local = NULL;
 
@@ -49,10 +50,11 @@ static bool keep(struct ban_state *state, const struct strike *strike, uint64_t 
 }
 
 /* Ignores clients that the cluster has already banned, or will never ban. */
-void bans_accuse(struct control *control, const struct strike *strike, uint64_t now_ms)
+void bans_report(struct control *control, const struct ban_candidate *strike,
+                 uint64_t now_ms)
 {
     const struct cidr *client = &strike->client;
-    const struct banned *decided = ban_state(control)->cluster;
+    const struct ban_set *decided = ban_state(control)->cluster;
 
     if (decided != NULL && strike->rules.is_throttle)
         decided = decided->throttled;
@@ -62,7 +64,8 @@ void bans_accuse(struct control *control, const struct strike *strike, uint64_t 
         keep(ban_state(control), strike, now_ms);
 }
 
-static void add(struct control *control, const struct strike *strike, uint64_t now_ms)
+static void add(struct control *control, const struct ban_candidate *strike,
+                uint64_t now_ms)
 {
     char client[UNIT_TEXT_SIZE];
 
@@ -78,10 +81,10 @@ static void add(struct control *control, const struct strike *strike, uint64_t n
 
 static bool take_strikes(struct control *control, uint64_t now_ms)
 {
-    struct strike strike;
+    struct ban_candidate strike;
     bool is_changed = false;
 
-    while (control->has_side && failure_table_take(control->side.strikes, &strike)) {
+    while (control->has_side && failure_table_take(control->side.failures, &strike)) {
         add(control, &strike, now_ms);
         is_changed = true;
     }
@@ -109,7 +112,7 @@ static bool drop_expired(struct ban_state *state, uint64_t now_ms)
     return is_changed;
 }
 
-bool bans_pardon(struct control *control, const struct cidr *client)
+bool bans_lift_local(struct control *control, const struct cidr *client)
 {
     struct ban_state *state = ban_state(control);
     bool is_changed = false;
@@ -151,7 +154,7 @@ static bool read_ban(void *owner, struct slice key, const struct record *record)
 }
 
 /* When a cluster ban ends, the local ban of the same client ends too. */
-static void follow_pardons(struct ban_state *state, const struct banned *before)
+static void follow_pardons(struct ban_state *state, const struct ban_set *before)
 {
     for (size_t i = state->local_count; before != NULL && i-- > 0;) {
         const struct cidr *client = &state->locals[i].strike.client;
@@ -166,7 +169,7 @@ static void read_bans(struct control *control, struct txn *txn,
                       const struct bans_mark *mark)
 {
     struct ban_state *state = ban_state(control);
-    struct banned *before = state->cluster;
+    struct ban_set *before = state->cluster;
     struct reading reading = {.capacity = mark->count,
                               .now_ms = log_clock_now_ms(control),
                               .until_ms = UINT64_MAX};
@@ -176,12 +179,12 @@ static void read_bans(struct control *control, struct txn *txn,
         return;
     record_walk(txn, BAN_PREFIX, read_ban, &reading);
     const bool is_empty = reading.count + reading.throttled == 0;
-    struct banned *next =
-        is_empty ? NULL : banned_new(NULL, reading.clients, reading.count);
+    struct ban_set *next =
+        is_empty ? NULL : ban_set_new(NULL, reading.clients, reading.count);
     if (next != NULL && reading.throttled > 0)
         next->throttled =
-            banned_new(NULL, reading.clients + reading.capacity - reading.throttled,
-                       reading.throttled);
+            ban_set_new(NULL, reading.clients + reading.capacity - reading.throttled,
+                        reading.throttled);
     free(reading.clients);
     if (!is_empty && next == NULL)
         return; /* out of memory: keep the previous set */
@@ -190,7 +193,7 @@ static void read_bans(struct control *control, struct txn *txn,
     state->until_ms = reading.until_ms;
     state->due_ms = mark->due_ms;
     follow_pardons(state, before);
-    banned_unref(before);
+    ban_set_unref(before);
 }
 
 /* Reading costs a store lookup, so it is done only after a new entry or an expiry. */
@@ -228,7 +231,7 @@ static void publish(struct control *control, uint64_t now_ms)
 {
     struct ban_state *state = ban_state(control);
     struct cidr *clients = calloc(state->local_count + 1, sizeof *clients);
-    struct banned *next = NULL;
+    struct ban_set *next = NULL;
     size_t count = 0;
 
     for (size_t i = 0; clients != NULL && i < state->local_count; i++)
@@ -236,11 +239,11 @@ static void publish(struct control *control, uint64_t now_ms)
             clients[count++] = state->locals[i].strike.client;
     const bool is_empty = count == 0 && state->cluster == NULL;
     if (clients != NULL && !is_empty)
-        next = banned_new(state->cluster, clients, count);
+        next = ban_set_new(state->cluster, clients, count);
     free(clients);
     if (next == NULL && !is_empty)
         return; /* out of memory: keep the previous set */
-    banned_unref(state->current);
+    ban_set_unref(state->current);
     state->current = next;
     bans_update_workers(control);
 }
@@ -252,10 +255,10 @@ static void receive_reports(struct control *control, const struct ban_act *acts,
 {
     struct ban_state *state = ban_state(control);
 
-    if (state->bench == NULL)
-        state->bench = calloc(1, sizeof *state->bench);
-    for (size_t i = 0; state->bench != NULL && i < count; i++)
-        ban_hear(state->bench, &acts[i].about, acts[i].why, log_clock_now_ms(control));
+    if (state->reports == NULL)
+        state->reports = calloc(1, sizeof *state->reports);
+    for (size_t i = 0; state->reports != NULL && i < count; i++)
+        ban_hear(state->reports, &acts[i].about, acts[i].why, log_clock_now_ms(control));
 }
 
 /* Handles a report from another node ('A'). */
@@ -270,7 +273,7 @@ static void bans_receive(struct control *control, struct member_forwarded *forwa
             acts[i].about.evidence[0].node != forwarded->from)
             count = 0;
     receive_reports(control, acts, count);
-    control_answer(control, forwarded, count > 0 ? SLICE("\x01") : SLICE(""));
+    control_respond(control, forwarded, count > 0 ? SLICE("\x01") : SLICE(""));
 }
 
 static void proposed(struct control_call *call)
@@ -287,7 +290,7 @@ static void propose(struct control *control, struct buffer *command, bool is_sou
     buffer_deinit(command);
 }
 
-static size_t serving_nodes(const struct control *control, uint64_t ids[MEMBER_PEERS])
+static size_t serving_nodes(const struct control *control, uint64_t ids[PEER_MAX])
 {
     size_t count = 0;
 
@@ -303,15 +306,15 @@ static void lead(struct control *control)
     struct ban_state *state = ban_state(control);
     struct ban_pending ready[TELL_MAX];
     struct ban_act acts[TELL_MAX];
-    uint64_t nodes[MEMBER_PEERS];
+    uint64_t nodes[PEER_MAX];
     struct buffer command;
     size_t count = 0;
 
     if (!control_is_leader(control) || !control->view->replica.is_ready || state->is_out)
         return;
     buffer_init(&command, 0);
-    if (state->bench != NULL)
-        count = ban_take(state->bench, nodes, serving_nodes(control, nodes),
+    if (state->reports != NULL)
+        count = ban_take(state->reports, nodes, serving_nodes(control, nodes),
                          log_clock_now_ms(control), ready, TELL_MAX);
     for (size_t i = 0; i < count; i++)
         acts[i] = (struct ban_act){BAN_ON_EVIDENCE, ready[i].about,
@@ -400,16 +403,16 @@ static void bans_close(struct control *control)
 {
     struct ban_state *state = ban_state(control);
 
-    banned_unref(state->cluster);
-    banned_unref(state->current);
+    ban_set_unref(state->cluster);
+    ban_set_unref(state->current);
     free(state->locals);
-    free(state->bench);
+    free(state->reports);
     *state = (struct ban_state){0};
 }
 
 /* ---- admin API ---- */
 
-void bans_emit_local(struct emit *emit, const struct control *control)
+void bans_emit_local(struct json_writer *writer, const struct control *control)
 {
     const uint64_t now_ms = control_now_ms(control), log_ms = log_clock_now_ms(control);
 
@@ -420,28 +423,28 @@ void bans_emit_local(struct emit *emit, const struct control *control)
             continue;
         const uint64_t age_ms = now_ms - local->seen_ms;
         cidr_print(&local->strike.client, client);
-        emit_object(emit);
-        emit_key(emit, "cidr");
-        emit_cstring(emit, client);
-        emit_key(emit, "by");
-        emit_cstring(emit, "node");
-        emit_text(emit, "action", SLICE("ban"));
-        log_clock_emit(emit, control, "since", log_ms > age_ms ? log_ms - age_ms : 1);
-        log_clock_emit(emit, control, "until", log_ms + local->until_ms - now_ms);
-        emit_key(emit, "reason");
-        emit_cstring(emit, local->strike.why);
-        emit_key(emit, "actor");
-        emit_null(emit);
-        emit_key(emit, "evidence");
-        emit_array(emit);
-        emit_object(emit);
-        emit_key(emit, "node");
-        emit_cstring(emit, control->options.identity.name);
-        emit_key(emit, "failures");
-        emit_u64(emit, local->strike.count);
-        emit_object_end(emit);
-        emit_array_end(emit);
-        emit_object_end(emit);
+        json_write_object(writer);
+        json_write_key(writer, "cidr");
+        json_write_cstring(writer, client);
+        json_write_key(writer, "by");
+        json_write_cstring(writer, "node");
+        json_write_text(writer, "action", SLICE("ban"));
+        log_clock_emit(writer, control, "since", log_ms > age_ms ? log_ms - age_ms : 1);
+        log_clock_emit(writer, control, "until", log_ms + local->until_ms - now_ms);
+        json_write_key(writer, "reason");
+        json_write_cstring(writer, local->strike.why);
+        json_write_key(writer, "actor");
+        json_write_null(writer);
+        json_write_key(writer, "evidence");
+        json_write_array(writer);
+        json_write_object(writer);
+        json_write_key(writer, "node");
+        json_write_cstring(writer, control->options.identity.name);
+        json_write_key(writer, "failures");
+        json_write_u64(writer, local->strike.count);
+        json_write_object_end(writer);
+        json_write_array_end(writer);
+        json_write_object_end(writer);
     }
 }
 

@@ -14,62 +14,62 @@
 
 #define LIST_MAX 1000 /* read on the loop, in about 2 ms */
 
-static const struct form ban_form = {
-    .fields = {{"cidr", FORM_TEXT, "An IP address or a prefix.", .is_required = true},
-               {"for", FORM_TEXT, "The duration of the ban, 30d at most.",
+static const struct body_fields ban_form = {
+    .fields = {{"cidr", BODY_FIELD_TEXT, "An IP address or a prefix.", .is_required = true},
+               {"for", BODY_FIELD_TEXT, "The duration of the ban, 30d at most.",
                 .is_required = true},
-               {"reason", FORM_TEXT, .is_required = true}},
+               {"reason", BODY_FIELD_TEXT, .is_required = true}},
     .refusal = GW_INVALID};
 
 /* ---- the list ---- */
 
 struct listing {
-    struct emit *emit;
+    struct json_writer *writer;
     const struct control *control;
     size_t count;
 };
 
-static void emit_evidence(struct emit *emit, const struct control *control,
+static void emit_evidence(struct json_writer *writer, const struct control *control,
                           const struct ban_record *ban)
 {
-    emit_key(emit, "evidence");
-    emit_array(emit);
+    json_write_key(writer, "evidence");
+    json_write_array(writer);
     for (uint32_t i = 0; i < ban->evidence_count; i++) {
         const struct node_entry *node = nodes_by_id(&control->nodes, ban->evidence[i].node);
-        emit_object(emit);
-        emit_key(emit, "node");
+        json_write_object(writer);
+        json_write_key(writer, "node");
         if (node != NULL)
-            emit_cstring(emit, node->name);
+            json_write_cstring(writer, node->name);
         else
-            emit_u64_string(emit, ban->evidence[i].node);
-        emit_key(emit, "failures");
-        emit_u64(emit, ban->evidence[i].count);
-        emit_object_end(emit);
+            json_write_u64_string(writer, ban->evidence[i].node);
+        json_write_key(writer, "failures");
+        json_write_u64(writer, ban->evidence[i].count);
+        json_write_object_end(writer);
     }
-    emit_array_end(emit);
+    json_write_array_end(writer);
 }
 
 static bool list_one(void *owner, struct slice key, const struct record *record)
 {
     struct listing *listing = owner;
-    struct emit *emit = listing->emit;
+    struct json_writer *writer = listing->writer;
     struct ban_record ban;
 
     if (!ban_record_unpack(record->value, &ban))
         return true;
-    emit_object(emit);
-    emit_key(emit, "cidr");
-    emit_string(emit, slice_from(key, BAN_PREFIX.size));
-    emit_key(emit, "by");
-    emit_cstring(emit, ban.actor.size > 0 ? "operator" : "cluster");
-    emit_text(emit, "action", ban.is_throttle ? SLICE("throttle") : SLICE("ban"));
-    log_clock_emit(emit, listing->control, "since", ban.since_ms);
-    log_clock_emit(emit, listing->control, "until", ban.until_ms);
-    emit_key(emit, "reason");
-    emit_string(emit, ban.why);
-    emit_text(emit, "actor", ban.actor);
-    emit_evidence(emit, listing->control, &ban);
-    emit_object_end(emit);
+    json_write_object(writer);
+    json_write_key(writer, "cidr");
+    json_write_string(writer, slice_from(key, BAN_PREFIX.size));
+    json_write_key(writer, "by");
+    json_write_cstring(writer, ban.actor.size > 0 ? "operator" : "cluster");
+    json_write_text(writer, "action", ban.is_throttle ? SLICE("throttle") : SLICE("ban"));
+    log_clock_emit(writer, listing->control, "since", ban.since_ms);
+    log_clock_emit(writer, listing->control, "until", ban.until_ms);
+    json_write_key(writer, "reason");
+    json_write_string(writer, ban.why);
+    json_write_text(writer, "actor", ban.actor);
+    emit_evidence(writer, listing->control, &ban);
+    json_write_object_end(writer);
     return ++listing->count < LIST_MAX;
 }
 
@@ -77,8 +77,8 @@ static void bans_list(struct request *request)
 {
     struct control *control = request->control;
     struct bans_mark mark = {0};
-    struct emit emit;
-    struct listing listing = {&emit, control, 0};
+    struct json_writer writer;
+    struct listing listing = {&writer, control, 0};
     struct txn *txn;
 
     if (env_begin_read(control->env, &txn) != GW_OK) {
@@ -86,15 +86,15 @@ static void bans_list(struct request *request)
         return;
     }
     bans_mark_get(txn, &mark);
-    request_begin_own(request, &emit);
-    emit_key(&emit, "count");
-    emit_u64(&emit, mark.count);
-    emit_key(&emit, "bans");
-    emit_array(&emit);
-    bans_emit_local(&emit, control);
+    request_begin_own(request, &writer);
+    json_write_key(&writer, "count");
+    json_write_u64(&writer, mark.count);
+    json_write_key(&writer, "bans");
+    json_write_array(&writer);
+    bans_emit_local(&writer, control);
     record_walk(txn, BAN_PREFIX, list_one, &listing);
-    emit_array_end(&emit);
-    emit_object_end(&emit);
+    json_write_array_end(&writer);
+    json_write_object_end(&writer);
     txn_abort(txn);
     request_reply(request, 200, buffer_slice(&request->out));
 }
@@ -205,7 +205,8 @@ static void bans_remove(struct request *request)
     struct cidr client;
 
     if (request->forwarded == NULL && cidr_parse(request->parts[2], &client) &&
-        bans_pardon(request->control, &client) && !is_decided(request->control, &client))
+        bans_lift_local(request->control, &client) &&
+        !is_decided(request->control, &client))
         request_reply(request, 200, SLICE("{}"));
     else
         request_at_leader(request, remove_ban);

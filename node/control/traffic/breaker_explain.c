@@ -13,25 +13,25 @@
 
 static void emit_rules(struct listing *listing, const struct breaker_rules *rules)
 {
-    struct emit *emit = &listing->emit;
+    struct json_writer *writer = &listing->writer;
 
-    emit_key(emit, "rules");
-    emit_object(emit);
-    emit_key(emit, "enabled");
-    emit_bool(emit, rules->is_enabled);
-    emit_key(emit, "windowMs");
-    emit_u64(emit, rules->window_ms);
-    emit_key(emit, "minRequests");
-    emit_u64(emit, rules->min_requests);
-    emit_key(emit, "failurePercent");
-    emit_u64(emit, rules->ratio / 100);
-    emit_key(emit, "consecutive");
-    emit_u64(emit, rules->consecutive);
-    emit_key(emit, "probes");
-    emit_u64(emit, rules->probes);
-    emit_key(emit, "configRevision");
-    emit_u64_string(emit, rules->revision);
-    emit_object_end(emit);
+    json_write_key(writer, "rules");
+    json_write_object(writer);
+    json_write_key(writer, "enabled");
+    json_write_bool(writer, rules->is_enabled);
+    json_write_key(writer, "windowMs");
+    json_write_u64(writer, rules->window_ms);
+    json_write_key(writer, "minRequests");
+    json_write_u64(writer, rules->min_requests);
+    json_write_key(writer, "failurePercent");
+    json_write_u64(writer, rules->ratio / 100);
+    json_write_key(writer, "consecutive");
+    json_write_u64(writer, rules->consecutive);
+    json_write_key(writer, "probes");
+    json_write_u64(writer, rules->probes);
+    json_write_key(writer, "configRevision");
+    json_write_u64_string(writer, rules->revision);
+    json_write_object_end(writer);
 }
 
 /* "SERVICE" or "SERVICE:ROUTE". The parts of a key are adjacent in it. */
@@ -46,7 +46,7 @@ static bool is_egress_broken(struct listing *listing, struct slice region)
 {
     struct breaker breaker;
 
-    listing_read_breaker(listing, EGRESS_BREAKER_NAME, SLICE(""), region, &breaker);
+    breaker_list_read_breaker(listing, EGRESS_BREAKER_NAME, SLICE(""), region, &breaker);
     return breaker_is_out(&breaker);
 }
 
@@ -116,8 +116,8 @@ static void emit_outlook(struct listing *listing, const struct verdict_key *part
                  "an operator holds it until nextAt; to end it: gwctl "
                  "breakers reset");
     }
-    emit_key(&listing->emit, "outlook");
-    emit_cstring(&listing->emit, text);
+    json_write_key(&listing->writer, "outlook");
+    json_write_cstring(&listing->writer, text);
 }
 
 /* Whether the endpoint counts for the panic of `region`, which need not be this node's. */
@@ -139,68 +139,68 @@ static void emit_panic(struct listing *listing, const struct target_service *ser
 {
     static const char *const modes[] = {
         [PANIC_SPILL] = "spill", [PANIC_ALL] = "all", [PANIC_NONE] = "none"};
-    struct emit *emit = &listing->emit;
+    struct json_writer *writer = &listing->writer;
     struct breaker breaker;
     uint32_t out = 0, count = 0;
     bool has_own = false;
 
     for (uint32_t i = 0; i < service->endpoint_count; i++)
         has_own |= counts_for_panic(service, i, region, true);
-    emit_key(emit, "panic");
-    emit_object(emit);
-    emit_key(emit, "out");
-    emit_array(emit);
+    json_write_key(writer, "panic");
+    json_write_object(writer);
+    json_write_key(writer, "out");
+    json_write_array(writer);
     for (uint32_t i = 0; i < service->endpoint_count; i++) {
         const struct target_endpoint *endpoint = &service->endpoints[i];
         if (!counts_for_panic(service, i, region, has_own))
             continue;
         count++;
-        listing_read_breaker(listing, service->name,
-                             slice_from(endpoint->key, service->name.size + 1), region,
-                             &breaker);
+        breaker_list_read_breaker(listing, service->name,
+                                  slice_from(endpoint->key, service->name.size + 1), region,
+                                  &breaker);
         if (!breaker_is_out(&breaker))
             continue;
         out++;
-        emit_object(emit);
-        emit_key(emit, "endpoint");
-        emit_string(emit, endpoint->name);
-        listing_emit_verdict(listing, &breaker, false);
-        emit_object_end(emit);
+        json_write_object(writer);
+        json_write_key(writer, "endpoint");
+        json_write_string(writer, endpoint->name);
+        breaker_list_emit_verdict(listing, &breaker, false);
+        json_write_object_end(writer);
     }
-    emit_array_end(emit);
-    emit_key(emit, "endpoints");
-    emit_u64(emit, count);
-    emit_key(emit, "belowPercent");
-    emit_u64(emit, service->watch->panic_below / 100);
-    emit_key(emit, "mode");
-    emit_cstring(emit, modes[service->panic]);
-    emit_key(emit, "active");
-    emit_bool(emit, tally_panic(out, count, service->watch->panic_below));
-    emit_object_end(emit);
+    json_write_array_end(writer);
+    json_write_key(writer, "endpoints");
+    json_write_u64(writer, count);
+    json_write_key(writer, "belowPercent");
+    json_write_u64(writer, service->watch->panic_below / 100);
+    json_write_key(writer, "mode");
+    json_write_cstring(writer, modes[service->panic]);
+    json_write_key(writer, "active");
+    json_write_bool(writer, tally_panic(out, count, service->watch->panic_below));
+    json_write_object_end(writer);
 }
 
 /* Lists the regions in which it is open, to distinguish an upstream failure from a network
  * failure in one region. */
 static void emit_everywhere(struct listing *listing, const struct verdict_key *parts)
 {
-    struct emit *emit = &listing->emit;
+    struct json_writer *writer = &listing->writer;
     unsigned open = 0, observing = 0;
     struct breaker breaker;
 
-    emit_key(emit, "openIn");
-    emit_array(emit);
+    json_write_key(writer, "openIn");
+    json_write_array(writer);
     for (uint32_t i = 0; i < listing->region_count; i++) {
         observing += nodes_count_in(&listing->nodes, listing->regions[i], false) > 0;
-        listing_read_breaker(listing, name_of(parts), parts->endpoint, listing->regions[i],
-                             &breaker);
+        breaker_list_read_breaker(listing, name_of(parts), parts->endpoint,
+                                  listing->regions[i], &breaker);
         if (!breaker_is_out(&breaker))
             continue;
         open++;
-        emit_string(emit, listing->regions[i]);
+        json_write_string(writer, listing->regions[i]);
     }
-    emit_array_end(emit);
-    emit_key(emit, "everywhere");
-    emit_bool(emit, tally_everywhere(open, observing));
+    json_write_array_end(writer);
+    json_write_key(writer, "everywhere");
+    json_write_bool(writer, tally_everywhere(open, observing));
 }
 
 /* Returns the health slot that workers read for it, or NULL if this node has none. */
@@ -222,20 +222,21 @@ static void emit_local(struct listing *listing, const struct health_slot *slot)
         [HEALTH_STATE_BY_CLUSTER] = "cluster",
         [HEALTH_STATE_BY_NODE] = "node",
         [HEALTH_STATE_BY_OPERATOR] = "operator"};
-    struct emit *emit = &listing->emit;
+    struct json_writer *writer = &listing->writer;
 
-    emit_key(emit, "local");
+    json_write_key(writer, "local");
     if (slot == NULL || !listing->is_here) {
-        emit_null(emit);
+        json_write_null(writer);
         return;
     }
-    emit_object(emit);
-    listing_emit_node(listing, "node", listing->request->control->options.identity.node_id);
-    emit_key(emit, "passPercent");
-    emit_u64(emit, health_slot_share(slot) / 100);
-    emit_key(emit, "by");
-    emit_cstring(emit, words[health_slot_by(slot)]);
-    emit_object_end(emit);
+    json_write_object(writer);
+    breaker_list_emit_node(listing, "node",
+                           listing->request->control->options.identity.node_id);
+    json_write_key(writer, "passPercent");
+    json_write_u64(writer, health_slot_share(slot) / 100);
+    json_write_key(writer, "by");
+    json_write_cstring(writer, words[health_slot_by(slot)]);
+    json_write_object_end(writer);
 }
 
 static bool has_region(const struct listing *listing, struct slice name)
@@ -248,7 +249,7 @@ static bool has_region(const struct listing *listing, struct slice name)
 
 void breaker_explain(struct listing *listing)
 {
-    struct emit *emit = &listing->emit;
+    struct json_writer *writer = &listing->writer;
     struct verdict_key parts;
     struct breaker breaker;
 
@@ -261,7 +262,8 @@ void breaker_explain(struct listing *listing)
                   SLICE_ARG(listing->key));
         return;
     }
-    listing_read_breaker(listing, name_of(&parts), parts.endpoint, parts.region, &breaker);
+    breaker_list_read_breaker(listing, name_of(&parts), parts.endpoint, parts.region,
+                              &breaker);
     const struct target_service *service =
         listing->runtime == NULL ? NULL
                                  : runtime_config_service(listing->runtime, parts.service);
@@ -293,46 +295,46 @@ void breaker_explain(struct listing *listing)
     }
     if (breaker.index == 0)
         breaker_rules_of(&listing->catalog_version->catalog, parts.service, &breaker.rules);
-    emit_key(emit, "service");
-    emit_string(emit, parts.service);
-    emit_key(emit, "endpoint");
+    json_write_key(writer, "service");
+    json_write_string(writer, parts.service);
+    json_write_key(writer, "endpoint");
     if (parts.endpoint.size > 0)
-        emit_string(emit, parts.endpoint);
+        json_write_string(writer, parts.endpoint);
     else
-        emit_null(emit);
+        json_write_null(writer);
     if (parts.route.size > 0) {
-        emit_key(emit, "route");
-        emit_string(emit, parts.route);
+        json_write_key(writer, "route");
+        json_write_string(writer, parts.route);
     }
-    emit_key(emit, "region");
-    emit_string(emit, parts.region);
+    json_write_key(writer, "region");
+    json_write_string(writer, parts.region);
     if (parts.endpoint.size > 0) {
-        emit_key(emit, "health");
-        emit_cstring(emit, listing_endpoint_state(&breaker));
+        json_write_key(writer, "health");
+        json_write_cstring(writer, breaker_list_endpoint_state(&breaker));
     }
-    listing_emit_verdict(listing, &breaker, egress_breaker_is_key(parts.service));
-    emit_key(emit, "doublings");
-    emit_u64(emit, breaker.level);
-    emit_key(emit, "probe");
+    breaker_list_emit_verdict(listing, &breaker, egress_breaker_is_key(parts.service));
+    json_write_key(writer, "doublings");
+    json_write_u64(writer, breaker.level);
+    json_write_key(writer, "probe");
     if (breaker.lease.epoch != 0 && !breaker.lease.is_void) {
-        emit_object(emit);
-        listing_emit_node(listing, "node", breaker.lease.node);
-        emit_key(emit, "epoch");
-        emit_u64_string(emit, breaker.lease.epoch);
-        listing_emit_moment(listing, "until", breaker.lease.until_ms);
-        emit_object_end(emit);
+        json_write_object(writer);
+        breaker_list_emit_node(listing, "node", breaker.lease.node);
+        json_write_key(writer, "epoch");
+        json_write_u64_string(writer, breaker.lease.epoch);
+        breaker_list_emit_moment(listing, "until", breaker.lease.until_ms);
+        json_write_object_end(writer);
     } else {
-        emit_null(emit);
+        json_write_null(writer);
     }
-    emit_key(emit, "pathSuspects");
-    emit_array(emit);
+    json_write_key(writer, "pathSuspects");
+    json_write_array(writer);
     for (size_t i = 0; i < breaker.suspect_count; i++) {
-        emit_object(emit);
-        listing_emit_node(listing, "node", breaker.suspects[i].node);
-        listing_emit_moment(listing, "until", breaker.suspects[i].until_ms);
-        emit_object_end(emit);
+        json_write_object(writer);
+        breaker_list_emit_node(listing, "node", breaker.suspects[i].node);
+        breaker_list_emit_moment(listing, "until", breaker.suspects[i].until_ms);
+        json_write_object_end(writer);
     }
-    emit_array_end(emit);
+    json_write_array_end(writer);
     emit_local(listing, slot);
     emit_everywhere(listing, &parts);
     if (service != NULL && verdict_key_is_service(&parts))
@@ -367,7 +369,7 @@ static void breakers_get(struct request *request)
         request_fail(request, GW_NOT_FOUND, "invalid breaker name '%.*s'",
                      SLICE_ARG(request->parts[2]));
     else
-        listing_start(request, key);
+        breaker_list_start(request, key);
 }
 
 /* ---- admin routes ---- */

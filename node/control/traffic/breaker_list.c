@@ -18,82 +18,83 @@
 
 #define BREAKER_KEY_MAX (VERDICT_KEY_MAX + 16) /* with its prefix */
 
-void listing_emit_moment(struct listing *listing, const char *key, uint64_t log_ms)
+void breaker_list_emit_moment(struct listing *listing, const char *key, uint64_t log_ms)
 {
     char text[TIME_TEXT_SIZE];
 
-    emit_key(&listing->emit, key);
+    json_write_key(&listing->writer, key);
     if (log_ms == 0) {
-        emit_null(&listing->emit);
+        json_write_null(&listing->writer);
         return;
     }
     log_clock_format(&listing->moment, listing->now_ms, listing->wall_ms, log_ms, text);
-    emit_cstring(&listing->emit, text);
+    json_write_cstring(&listing->writer, text);
 }
 
-void listing_emit_node(struct listing *listing, const char *key, uint64_t id)
+void breaker_list_emit_node(struct listing *listing, const char *key, uint64_t id)
 {
     const struct node_entry *node = nodes_by_id(&listing->nodes, id);
 
-    emit_key(&listing->emit, key);
+    json_write_key(&listing->writer, key);
     if (node != NULL)
-        emit_cstring(&listing->emit, node->name);
+        json_write_cstring(&listing->writer, node->name);
     else
-        emit_u64_string(&listing->emit, id);
+        json_write_u64_string(&listing->writer, id);
 }
 
 static void emit_votes(struct listing *listing, const struct breaker *breaker)
 {
-    struct emit *emit = &listing->emit;
+    struct json_writer *writer = &listing->writer;
 
-    emit_key(emit, "evidence");
-    emit_array(emit);
+    json_write_key(writer, "evidence");
+    json_write_array(writer);
     for (size_t i = 0; i < breaker->vote_count; i++) {
         const struct node_vote *vote = &breaker->votes[i];
-        emit_object(emit);
-        listing_emit_node(listing, "node", vote->node);
-        emit_key(emit, "vote");
-        emit_cstring(emit, vote->vote == VOTE_BAD    ? "bad"
-                           : vote->vote == VOTE_WELL ? "well"
-                                                     : "idle");
-        emit_key(emit, "requests");
-        emit_u64(emit, vote->requests);
-        emit_key(emit, "failures");
-        emit_u64(emit, vote->failures);
-        emit_key(emit, "clients");
-        emit_u64(emit, vote->clients);
-        listing_emit_moment(listing, "at", vote->at_ms);
-        emit_object_end(emit);
+        json_write_object(writer);
+        breaker_list_emit_node(listing, "node", vote->node);
+        json_write_key(writer, "vote");
+        json_write_cstring(writer, vote->vote == VOTE_BAD    ? "bad"
+                                   : vote->vote == VOTE_WELL ? "well"
+                                                             : "idle");
+        json_write_key(writer, "requests");
+        json_write_u64(writer, vote->requests);
+        json_write_key(writer, "failures");
+        json_write_u64(writer, vote->failures);
+        json_write_key(writer, "clients");
+        json_write_u64(writer, vote->clients);
+        breaker_list_emit_moment(listing, "at", vote->at_ms);
+        json_write_object_end(writer);
     }
-    emit_array_end(emit);
+    json_write_array_end(writer);
 }
 
-void listing_emit_verdict(struct listing *listing, const struct breaker *breaker,
-                          bool is_path)
+void breaker_list_emit_verdict(struct listing *listing, const struct breaker *breaker,
+                               bool is_path)
 {
-    struct emit *emit = &listing->emit;
+    struct json_writer *writer = &listing->writer;
     bool is_found =
         breaker->reason == BREAKER_BY_REQUESTS || breaker->reason == BREAKER_BY_CHECKS;
 
-    emit_key(emit, "state");
-    emit_cstring(emit, breaker_state_name(breaker->state));
-    listing_emit_moment(listing, "since", breaker->since_ms);
-    emit_key(emit, "reason");
-    emit_cstring(emit, breaker->note[0] != '\0' ? breaker->note
-                       : is_path && is_found    ? "region-path"
-                                                : breaker_reason_name(breaker->reason));
-    emit_key(emit, "index");
+    json_write_key(writer, "state");
+    json_write_cstring(writer, breaker_state_name(breaker->state));
+    breaker_list_emit_moment(listing, "since", breaker->since_ms);
+    json_write_key(writer, "reason");
+    json_write_cstring(writer, breaker->note[0] != '\0' ? breaker->note
+                               : is_path && is_found
+                                   ? "region-path"
+                                   : breaker_reason_name(breaker->reason));
+    json_write_key(writer, "index");
     if (breaker->index != 0)
-        emit_u64_string(emit, breaker->index);
+        json_write_u64_string(writer, breaker->index);
     else
-        emit_null(emit);
+        json_write_null(writer);
     emit_votes(listing, breaker);
-    listing_emit_moment(listing, "nextAt", breaker->next_ms);
+    breaker_list_emit_moment(listing, "nextAt", breaker->next_ms);
 }
 
-void listing_read_breaker(struct listing *listing, struct slice service,
-                          struct slice endpoint, struct slice region,
-                          struct breaker *ret_breaker)
+void breaker_list_read_breaker(struct listing *listing, struct slice service,
+                               struct slice endpoint, struct slice region,
+                               struct breaker *ret_breaker)
 {
     char text[BREAKER_KEY_MAX], name[VERDICT_KEY_MAX];
     struct slice key = verdict_key_make(service, endpoint, region, name);
@@ -110,13 +111,13 @@ void listing_read_breaker(struct listing *listing, struct slice service,
 static void emit_breaker(struct listing *listing, struct slice service, struct slice region,
                          const struct breaker *breaker)
 {
-    emit_object(&listing->emit);
-    emit_key(&listing->emit, "service");
-    emit_string(&listing->emit, service);
-    emit_key(&listing->emit, "region");
-    emit_string(&listing->emit, region);
-    listing_emit_verdict(listing, breaker, egress_breaker_is_key(service));
-    emit_object_end(&listing->emit);
+    json_write_object(&listing->writer);
+    json_write_key(&listing->writer, "service");
+    json_write_string(&listing->writer, service);
+    json_write_key(&listing->writer, "region");
+    json_write_string(&listing->writer, region);
+    breaker_list_emit_verdict(listing, breaker, egress_breaker_is_key(service));
+    json_write_object_end(&listing->writer);
 }
 
 /* A region's egress path is listed only while it is unhealthy. It comes first, because it
@@ -127,16 +128,16 @@ static void list_services(struct listing *listing)
     struct breaker breaker;
 
     for (uint32_t i = 0; i < listing->region_count; i++) {
-        listing_read_breaker(listing, EGRESS_BREAKER_NAME, SLICE(""), listing->regions[i],
-                             &breaker);
+        breaker_list_read_breaker(listing, EGRESS_BREAKER_NAME, SLICE(""),
+                                  listing->regions[i], &breaker);
         if (breaker.state != BREAKER_CLOSED)
             emit_breaker(listing, EGRESS_BREAKER_NAME, listing->regions[i], &breaker);
     }
     catalog_each(&listing->catalog_version->catalog, KIND_SERVICE, resource)
     {
         for (uint32_t i = 0; i < listing->region_count; i++) {
-            listing_read_breaker(listing, resource->name, SLICE(""), listing->regions[i],
-                                 &breaker);
+            breaker_list_read_breaker(listing, resource->name, SLICE(""),
+                                      listing->regions[i], &breaker);
             emit_breaker(listing, resource->name, listing->regions[i], &breaker);
         }
     }
@@ -145,7 +146,7 @@ static void list_services(struct listing *listing)
 static bool emit_route(void *owner, struct slice key, const struct record *record)
 {
     struct listing *listing = owner;
-    struct emit *emit = &listing->emit;
+    struct json_writer *writer = &listing->writer;
     struct verdict_key parts;
     struct breaker breaker;
 
@@ -153,30 +154,30 @@ static bool emit_route(void *owner, struct slice key, const struct record *recor
         parts.route.size == 0 || !breaker_unpack(record->value, &breaker) ||
         breaker.state == BREAKER_CLOSED)
         return true;
-    emit_object(emit);
-    emit_key(emit, "service");
-    emit_string(emit, parts.service);
-    emit_key(emit, "route");
-    emit_string(emit, parts.route);
-    emit_key(emit, "region");
-    emit_string(emit, parts.region);
-    listing_emit_verdict(listing, &breaker, false);
-    emit_object_end(emit);
+    json_write_object(writer);
+    json_write_key(writer, "service");
+    json_write_string(writer, parts.service);
+    json_write_key(writer, "route");
+    json_write_string(writer, parts.route);
+    json_write_key(writer, "region");
+    json_write_string(writer, parts.region);
+    breaker_list_emit_verdict(listing, &breaker, false);
+    json_write_object_end(writer);
     return true;
 }
 
 /* Lists the breakers of routes that are not closed. There may be 100,000 that are. */
 static void list_routes(struct listing *listing)
 {
-    emit_key(&listing->emit, "routeBreakers");
-    emit_array(&listing->emit);
+    json_write_key(&listing->writer, "routeBreakers");
+    json_write_array(&listing->writer);
     enum result result = record_walk(listing->txn, BREAKER_PREFIX, emit_route, listing);
     if (result != GW_OK && result != GW_NOT_FOUND)
         error_set(&listing->err, result, "read the breakers: %s", result_text(result));
-    emit_array_end(&listing->emit);
+    json_write_array_end(&listing->writer);
 }
 
-const char *listing_endpoint_state(const struct breaker *breaker)
+const char *breaker_list_endpoint_state(const struct breaker *breaker)
 {
     switch (breaker->state) {
     case BREAKER_CLOSED:
@@ -195,7 +196,7 @@ static void emit_endpoint(struct listing *listing, struct slice service,
                           const struct target_endpoint *endpoint)
 {
     struct slice address = slice_from(endpoint->key, service.size + 1);
-    struct emit *emit = &listing->emit;
+    struct json_writer *writer = &listing->writer;
     struct breaker breaker;
     bool was_told = false;
 
@@ -204,38 +205,39 @@ static void emit_endpoint(struct listing *listing, struct slice service,
         if (is_last && was_told)
             break;
         if (!is_last) {
-            listing_read_breaker(listing, service, address, listing->regions[i], &breaker);
+            breaker_list_read_breaker(listing, service, address, listing->regions[i],
+                                      &breaker);
             if (breaker.index == 0)
                 continue;
         } else {
             memset(&breaker, 0, sizeof breaker);
         }
         was_told = true;
-        emit_object(emit);
-        emit_key(emit, "service");
-        emit_string(emit, service);
-        emit_key(emit, "endpoint");
-        emit_string(emit, endpoint->name);
-        emit_key(emit, "address");
-        emit_string(emit, address);
-        emit_key(emit, "region");
-        emit_string(emit, endpoint->region);
-        emit_key(emit, "labels");
-        emit_object(emit);
+        json_write_object(writer);
+        json_write_key(writer, "service");
+        json_write_string(writer, service);
+        json_write_key(writer, "endpoint");
+        json_write_string(writer, endpoint->name);
+        json_write_key(writer, "address");
+        json_write_string(writer, address);
+        json_write_key(writer, "region");
+        json_write_string(writer, endpoint->region);
+        json_write_key(writer, "labels");
+        json_write_object(writer);
         for (size_t k = 0; k < endpoint->label_count; k++) {
-            emit_key_slice(emit, endpoint->labels[k].name);
-            emit_string(emit, endpoint->labels[k].value);
+            json_write_key_slice(writer, endpoint->labels[k].name);
+            json_write_string(writer, endpoint->labels[k].value);
         }
-        emit_object_end(emit);
-        emit_key(emit, "health");
-        emit_cstring(emit, listing_endpoint_state(&breaker));
-        emit_key(emit, "seenFrom");
+        json_write_object_end(writer);
+        json_write_key(writer, "health");
+        json_write_cstring(writer, breaker_list_endpoint_state(&breaker));
+        json_write_key(writer, "seenFrom");
         if (is_last)
-            emit_null(emit);
+            json_write_null(writer);
         else
-            emit_string(emit, listing->regions[i]);
-        listing_emit_verdict(listing, &breaker, false);
-        emit_object_end(emit);
+            json_write_string(writer, listing->regions[i]);
+        breaker_list_emit_verdict(listing, &breaker, false);
+        json_write_object_end(writer);
     }
 }
 
@@ -261,28 +263,28 @@ static void run(struct job *job)
 {
     struct listing *listing = job->owner;
     bool is_health = slice_equal(listing->request->parts[1], SLICE("health"));
-    struct emit *emit = &listing->emit;
+    struct json_writer *writer = &listing->writer;
 
     enum result result = env_begin_read(listing->request->control->env, &listing->txn);
     if (result != GW_OK) {
         error_set(&listing->err, result, "read the breakers: %s", result_text(result));
         return;
     }
-    request_begin(listing->request, emit, listing->catalog_version->catalog.revision);
+    request_begin(listing->request, writer, listing->catalog_version->catalog.revision);
     if (listing->key.size > 0) {
         breaker_explain(listing);
     } else {
-        emit_key(emit, is_health ? "items" : "breakers");
-        emit_array(emit);
+        json_write_key(writer, is_health ? "items" : "breakers");
+        json_write_array(writer);
         if (is_health)
             list_endpoints(listing);
         else
             list_services(listing);
-        emit_array_end(emit);
+        json_write_array_end(writer);
         if (!is_health)
             list_routes(listing);
     }
-    emit_object_end(emit);
+    json_write_object_end(writer);
     txn_abort(listing->txn);
 }
 
@@ -303,7 +305,7 @@ static void done(struct job *job)
         request_reply(request, 200, buffer_slice(&request->out));
 }
 
-void listing_start(struct request *request, struct slice key)
+void breaker_list_start(struct request *request, struct slice key)
 {
     struct control *control = request->control;
     struct listing *listing = calloc(1, sizeof *listing);
@@ -333,13 +335,13 @@ void listing_start(struct request *request, struct slice key)
 
 static void breakers_list(struct request *request)
 {
-    listing_start(request, SLICE(""));
+    breaker_list_start(request, SLICE(""));
 }
 
 static void health_list(struct request *request)
 {
     if (request_selector(request))
-        listing_start(request, SLICE(""));
+        breaker_list_start(request, SLICE(""));
 }
 
 /* ---- admin routes ---- */

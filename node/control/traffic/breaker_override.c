@@ -16,18 +16,20 @@
 
 #define FOR_MAX "24h"
 
-static const struct form breaker_form = {
-    .fields = {{"reason", FORM_TEXT, "Required for trip and close."},
-               {"for", FORM_TEXT, "Required for trip and close: how long, 24h at most."}},
+static const struct body_fields breaker_form = {
+    .fields = {{"reason", BODY_FIELD_TEXT, "Required for trip and close."},
+               {"for", BODY_FIELD_TEXT,
+                "Required for trip and close: how long, 24h at most."}},
     .refusal = GW_INVALID,
     .may_be_missing = true};
 
-static const struct form health_form = {
-    .fields = {{"service", FORM_TEXT, .is_required = true},
-               {"endpoint", FORM_TEXT, .is_required = true},
-               {"state", FORM_TEXT, .is_required = true, .values = "up down drain auto"},
-               {"reason", FORM_TEXT, "Required unless the state is auto."},
-               {"for", FORM_TEXT, "How long the state is held (default: 24h)."}},
+static const struct body_fields health_form = {
+    .fields = {{"service", BODY_FIELD_TEXT, .is_required = true},
+               {"endpoint", BODY_FIELD_TEXT, .is_required = true},
+               {"state", BODY_FIELD_TEXT, .is_required = true,
+                .values = "up down drain auto"},
+               {"reason", BODY_FIELD_TEXT, "Required unless the state is auto."},
+               {"for", BODY_FIELD_TEXT, "How long the state is held (default: 24h)."}},
     .refusal = GW_INVALID};
 
 struct order {

@@ -33,13 +33,13 @@ size_t calendar_quotas_count(const struct catalog *catalog,
     return count;
 }
 
-static void emit_number(struct emit *emit, const char *key, uint64_t value)
+static void emit_number(struct json_writer *writer, const char *key, uint64_t value)
 {
-    emit_key(emit, key);
-    emit_u64(emit, value);
+    json_write_key(writer, key);
+    json_write_u64(writer, value);
 }
 
-static void emit_quota(struct emit *emit, const struct resource *consumer,
+static void emit_quota(struct json_writer *writer, const struct resource *consumer,
                        const struct calendar_quota *quota, const struct usage_table *usage,
                        const struct error *warning)
 {
@@ -49,25 +49,25 @@ static void emit_quota(struct emit *emit, const struct resource *consumer,
         usage_table_get(usage, &rule, quota->keys[quota->period], time).due_ns;
     char text[TIME_TEXT_SIZE];
 
-    emit_object(emit);
-    emit_key(emit, "consumer");
-    emit_string(emit, consumer->name);
-    emit_key(emit, "per");
-    emit_cstring(emit, quota_periods[quota->period]);
-    emit_key(emit, "timeZone");
-    emit_string(emit, consumer->consumer->quota->time_zone);
-    emit_number(emit, "limit", quota->limit);
-    emit_number(emit, "used", used);
-    emit_number(emit, "remaining", used < quota->limit ? quota->limit - used : 0);
+    json_write_object(writer);
+    json_write_key(writer, "consumer");
+    json_write_string(writer, consumer->name);
+    json_write_key(writer, "per");
+    json_write_cstring(writer, quota_periods[quota->period]);
+    json_write_key(writer, "timeZone");
+    json_write_string(writer, consumer->consumer->quota->time_zone);
+    emit_number(writer, "limit", quota->limit);
+    emit_number(writer, "used", used);
+    emit_number(writer, "remaining", used < quota->limit ? quota->limit - used : 0);
     time_format(rule.rate.interval_ns, text);
-    emit_key(emit, "resetsAt");
-    emit_cstring(emit, text);
-    emit_key(emit, "warning");
-    emit_cstring(emit, warning->code == GW_OK ? NULL : warning->text);
-    emit_object_end(emit);
+    json_write_key(writer, "resetsAt");
+    json_write_cstring(writer, text);
+    json_write_key(writer, "warning");
+    json_write_cstring(writer, warning->code == GW_OK ? NULL : warning->text);
+    json_write_object_end(writer);
 }
 
-bool calendar_quotas_emit(struct emit *emit, const struct catalog *catalog,
+bool calendar_quotas_emit(struct json_writer *writer, const struct catalog *catalog,
                           const struct quota_filter *filter,
                           const struct usage_table *usage, struct arena *arena)
 {
@@ -88,7 +88,7 @@ bool calendar_quotas_emit(struct emit *emit, const struct catalog *catalog,
                 : calendar_quota_compile(arena, &zones, consumer, &warning);
         is_complete = quota != NULL;
         if (is_complete)
-            emit_quota(emit, consumer, quota, usage, &warning);
+            emit_quota(writer, consumer, quota, usage, &warning);
     }
     table_deinit(&zones);
     return is_complete;

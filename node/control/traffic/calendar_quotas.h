@@ -14,7 +14,7 @@ struct quota_filter {
 size_t calendar_quotas_count(const struct catalog *catalog,
                              const struct quota_filter *filter);
 /* Writes an object for each, into an open array. False: some were left out. */
-bool calendar_quotas_emit(struct emit *emit, const struct catalog *catalog,
+bool calendar_quotas_emit(struct json_writer *writer, const struct catalog *catalog,
                           const struct quota_filter *filter,
                           const struct usage_table *usage, struct arena *arena);
 

@@ -87,13 +87,13 @@ static void cordon_pack(struct control *control, struct buffer *status)
 
 bool cordon_is_on(const struct control *control, uint64_t id)
 {
-    struct wire wire;
+    struct unpack_reader reader;
     uint64_t word;
 
     if (id == control->options.identity.node_id)
         return cordon_state(control)->is_on;
-    return peer_status_find(control, id, SLICE("drained"), &wire) &&
-           wire_read_u64(&wire, &word) && word != 0;
+    return peer_status_find(control, id, SLICE("drained"), &reader) &&
+           unpack_read_u64(&reader, &word) && word != 0;
 }
 
 /* A node is drained when no request is in flight, none has arrived for drain.delay, and all
@@ -117,25 +117,26 @@ static const char *state_of(const struct control *control)
 static void reply_with_state(struct request *request)
 {
     struct control *control = request->control;
-    struct emit emit;
+    struct json_writer writer;
 
     cordon_tick(control);
-    request_begin_own(request, &emit);
-    emit_key(&emit, "node");
-    emit_cstring(&emit, control->options.identity.name);
-    emit_key(&emit, "state");
-    emit_cstring(&emit, state_of(control));
-    emit_key(&emit, "ready");
-    emit_bool(&emit, control_is_ready(control, NULL));
-    emit_key(&emit, "inFlight");
-    emit_u64(&emit, cordon_state(control)->in_flight);
-    emit_object_end(&emit);
+    request_begin_own(request, &writer);
+    json_write_key(&writer, "node");
+    json_write_cstring(&writer, control->options.identity.name);
+    json_write_key(&writer, "state");
+    json_write_cstring(&writer, state_of(control));
+    json_write_key(&writer, "ready");
+    json_write_bool(&writer, control_is_ready(control, NULL));
+    json_write_key(&writer, "inFlight");
+    json_write_u64(&writer, cordon_state(control)->in_flight);
+    json_write_object_end(&writer);
     request_reply(request, 200, buffer_slice(&request->out));
 }
 
 static void order(struct request *request, bool is_on)
 {
-    static const struct form nothing = {.refusal = GW_MALFORMED, .may_be_missing = true};
+    static const struct body_fields nothing = {.refusal = GW_MALFORMED,
+                                               .may_be_missing = true};
     struct control *control = request->control;
 
     if (request_form(request, &nothing) == NULL)
@@ -143,9 +144,9 @@ static void order(struct request *request, bool is_on)
     if (cordon_state(control)->is_on != is_on) {
         set(control, is_on);
         mark(control, is_on);
-        steering_look(control);
+        steering_update(control);
         control_status_send(control);
-        events_tell_request(request);
+        events_record_request(request);
     }
     reply_with_state(request);
 }

@@ -73,7 +73,7 @@ void limit_status_each(const struct control *control, uint64_t id,
                        void *owner)
 {
     struct limit_status status;
-    struct wire wire;
+    struct unpack_reader reader;
     size_t count;
     uint64_t kind;
 
@@ -81,12 +81,13 @@ void limit_status_each(const struct control *control, uint64_t id,
         each_own(control, (struct walk){visit, owner});
         return;
     }
-    if (!peer_status_find(control, id, SLICE("limits"), &wire) ||
-        !wire_read_array(&wire, &count))
+    if (!peer_status_find(control, id, SLICE("limits"), &reader) ||
+        !unpack_read_array(&reader, &count))
         return;
-    for (; count > 0 && wire_open_array(&wire, 4) && wire_read_u64(&wire, &kind) &&
-           wire_read_string(&wire, &status.name) && wire_read_u64(&wire, &status.count) &&
-           wire_read_u64(&wire, &status.age_ms);
+    for (; count > 0 && unpack_open_array(&reader, 4) && unpack_read_u64(&reader, &kind) &&
+           unpack_read_string(&reader, &status.name) &&
+           unpack_read_u64(&reader, &status.count) &&
+           unpack_read_u64(&reader, &status.age_ms);
          count--) {
         if (kind >= LIMIT_KIND_COUNT)
             continue;

@@ -23,7 +23,7 @@ struct row {
     struct slice downstream;             /* empty: no specific client */
     uint64_t key, burst;
     struct rate rate;
-    uint32_t parts[MEMBER_PEERS]; /* indexed like the survey's `nodes` */
+    uint32_t parts[PEER_MAX]; /* indexed like the survey's `nodes` */
 };
 struct survey { /* in the request's arena */
     struct request *request;
@@ -93,7 +93,7 @@ static void add_row(struct survey *survey, const struct rate_limit_plan *limit,
         if (survey->rows[i].key == row.key)
             return;
     take_own_rate(control, &row);
-    for (unsigned i = 0; i < MEMBER_PEERS; i++)
+    for (unsigned i = 0; i < PEER_MAX; i++)
         row.parts[i] = UNKNOWN;
     survey->is_truncated = survey->count == ROWS_MAX;
     if (!survey->is_truncated)
@@ -123,13 +123,13 @@ static bool is_regional(const struct row *row)
 
 /* ---- response ---- */
 
-static void emit_parts(struct emit *emit, const struct survey *survey,
+static void emit_parts(struct json_writer *writer, const struct survey *survey,
                        const struct row *row)
 {
     char text[UNIT_TEXT_SIZE];
 
-    emit_key(emit, "nodes");
-    emit_array(emit);
+    json_write_key(writer, "nodes");
+    json_write_array(writer);
     for (size_t i = 0; has_parts(row) && i < survey->nodes.count; i++) {
         const struct node_entry *node = &survey->nodes.items[i];
         if (nodes_is_witness(node) ||
@@ -137,13 +137,13 @@ static void emit_parts(struct emit *emit, const struct survey *survey,
                                               runtime_config_node_region(survey->runtime))))
             continue;
         share_print(row->parts[i] / (QUOTA_WHOLE / 10000), text);
-        emit_object(emit);
-        emit_text(emit, "name", slice_from_string(node->name));
-        emit_key(emit, "part");
-        emit_cstring(emit, row->parts[i] == UNKNOWN ? NULL : text);
-        emit_object_end(emit);
+        json_write_object(writer);
+        json_write_text(writer, "name", slice_from_string(node->name));
+        json_write_key(writer, "part");
+        json_write_cstring(writer, row->parts[i] == UNKNOWN ? NULL : text);
+        json_write_object_end(writer);
     }
-    emit_array_end(emit);
+    json_write_array_end(writer);
 }
 
 static const char *owner_of(const struct survey *survey, const struct row *row)
@@ -161,7 +161,7 @@ static const char *owner_of(const struct survey *survey, const struct row *row)
 }
 
 /* Emits the usage of the burst, or of the region's share of it, as known to this node. */
-static void emit_usage(struct emit *emit, const struct survey *survey,
+static void emit_usage(struct json_writer *writer, const struct survey *survey,
                        const struct row *row)
 {
     const struct usage_table *table = &shared_counters_of(survey->request->control)->usage;
@@ -179,81 +179,82 @@ static void emit_usage(struct emit *emit, const struct survey *survey,
     const struct bucket bucket = usage_table_get(table, &rule, key, time);
     const uint64_t used = (bucket_level_ns(&bucket, time.now_ns) + bucket.interval_ns - 1) /
                           bucket.interval_ns;
-    emit_key(emit, "used");
-    emit_u64(emit, used);
-    emit_key(emit, "remaining");
-    emit_u64(emit, used < rule.rate.burst ? rule.rate.burst - used : 0);
+    json_write_key(writer, "used");
+    json_write_u64(writer, used);
+    json_write_key(writer, "remaining");
+    json_write_u64(writer, used < rule.rate.burst ? rule.rate.burst - used : 0);
 }
 
-static void emit_row(struct emit *emit, const struct survey *survey, const struct row *row)
+static void emit_row(struct json_writer *writer, const struct survey *survey,
+                     const struct row *row)
 {
     const struct rate_limit_plan *limit = row->limit;
     char text[UNIT_TEXT_SIZE];
 
-    emit_object(emit);
-    emit_text(emit, "policy", limit->name);
+    json_write_object(writer);
+    json_write_text(writer, "policy", limit->name);
     rate_print(row->rate, text);
-    emit_text(emit, "rate", slice_from_string(text));
-    emit_key(emit, "burst");
-    emit_u64(emit, row->burst);
-    emit_key(emit, "scope");
-    emit_cstring(emit, !limit->is_shared  ? "node"
-                       : is_regional(row) ? "region"
-                                          : "cluster");
-    emit_key(emit, "strict");
-    emit_bool(emit, (limit->shared.kind & QUOTA_STRICT) != 0);
-    emit_key(emit, "mode");
-    emit_cstring(emit, limit->is_dry_run ? "dry-run" : "enforce");
-    emit_key(emit, "by");
-    emit_cstring(emit, limit_keys[limit->key]);
-    emit_text(emit, "key", row->downstream);
-    emit_key(emit, "owner");
-    emit_cstring(emit, owner_of(survey, row));
-    emit_usage(emit, survey, row);
-    emit_parts(emit, survey, row);
-    emit_object_end(emit);
+    json_write_text(writer, "rate", slice_from_string(text));
+    json_write_key(writer, "burst");
+    json_write_u64(writer, row->burst);
+    json_write_key(writer, "scope");
+    json_write_cstring(writer, !limit->is_shared  ? "node"
+                               : is_regional(row) ? "region"
+                                                  : "cluster");
+    json_write_key(writer, "strict");
+    json_write_bool(writer, (limit->shared.kind & QUOTA_STRICT) != 0);
+    json_write_key(writer, "mode");
+    json_write_cstring(writer, limit->is_dry_run ? "dry-run" : "enforce");
+    json_write_key(writer, "by");
+    json_write_cstring(writer, limit_keys[limit->key]);
+    json_write_text(writer, "key", row->downstream);
+    json_write_key(writer, "owner");
+    json_write_cstring(writer, owner_of(survey, row));
+    emit_usage(writer, survey, row);
+    emit_parts(writer, survey, row);
+    json_write_object_end(writer);
 }
 
-static void emit_leases(struct emit *emit, const struct quota_record *record)
+static void emit_leases(struct json_writer *writer, const struct quota_record *record)
 {
     const struct quota_times times = quota_times_of(record);
 
-    emit_key(emit, "leases");
-    emit_object(emit);
-    emit_key(emit, "ownershipMs");
-    emit_u64(emit, times.lease_ms);
-    emit_key(emit, "grantMs");
-    emit_u64(emit, times.grant_ms);
-    emit_key(emit, "changing");
-    emit_bool(emit, record->ownership_ms.used != record->ownership_ms.kept ||
-                        record->grant_ms.used != record->grant_ms.kept);
-    emit_object_end(emit);
+    json_write_key(writer, "leases");
+    json_write_object(writer);
+    json_write_key(writer, "ownershipMs");
+    json_write_u64(writer, times.lease_ms);
+    json_write_key(writer, "grantMs");
+    json_write_u64(writer, times.grant_ms);
+    json_write_key(writer, "changing");
+    json_write_bool(writer, record->ownership_ms.used != record->ownership_ms.kept ||
+                                record->grant_ms.used != record->grant_ms.kept);
+    json_write_object_end(writer);
 }
 
 static void reply(struct survey *survey)
 {
     struct request *request = survey->request;
     const struct control *control = request->control;
-    struct emit emit;
+    struct json_writer writer;
 
-    request_begin_own(request, &emit);
-    emit_leases(&emit, &survey->record);
-    emit_key(&emit, "quotas");
-    emit_array(&emit);
+    request_begin_own(request, &writer);
+    emit_leases(&writer, &survey->record);
+    json_write_key(&writer, "quotas");
+    json_write_array(&writer);
     if (control->visible != NULL && shared_counters_of(control) != NULL &&
-        !calendar_quotas_emit(&emit, &control->visible->catalog,
+        !calendar_quotas_emit(&writer, &control->visible->catalog,
                               &(struct quota_filter){survey->policy, survey->key},
                               &shared_counters_of(control)->usage, &request->arena))
         survey->is_truncated = true;
-    emit_array_end(&emit);
-    emit_key(&emit, "truncated");
-    emit_bool(&emit, survey->is_truncated);
-    emit_key(&emit, "items");
-    emit_array(&emit);
+    json_write_array_end(&writer);
+    json_write_key(&writer, "truncated");
+    json_write_bool(&writer, survey->is_truncated);
+    json_write_key(&writer, "items");
+    json_write_array(&writer);
     for (uint32_t i = 0; i < survey->count; i++)
-        emit_row(&emit, survey, &survey->rows[i]);
-    emit_array_end(&emit);
-    emit_object_end(&emit);
+        emit_row(&writer, survey, &survey->rows[i]);
+    json_write_array_end(&writer);
+    json_write_object_end(&writer);
     runtime_config_unref(survey->runtime);
     request_reply(request, 200, buffer_slice(&request->out));
 }
@@ -297,7 +298,7 @@ static void limits_asked(struct control *control, struct member_forwarded *forwa
         uint32_t kind = (uint32_t)unpack_u64_max(&in, UINT32_MAX);
         pack_u64(&out, part_here(control, key, burst, kind));
     }
-    control_answer(control, forwarded, unpack_done(&in) ? buffer_slice(&out) : SLICE(""));
+    control_respond(control, forwarded, unpack_done(&in) ? buffer_slice(&out) : SLICE(""));
     buffer_deinit(&out);
 }
 

@@ -25,10 +25,10 @@
 
 bool region_lacks_witness(const struct control *control, enum nodes_votes votes)
 {
-    struct member_region members[MEMBER_PEERS];
+    struct member_region members[PEER_MAX];
 
-    return catalog_lacks_witness(members, nodes_regions(&control->nodes, control->view,
-                                                        votes, members, MEMBER_PEERS));
+    return catalog_lacks_witness(
+        members, nodes_regions(&control->nodes, control->view, votes, members, PEER_MAX));
 }
 
 static const struct cluster_spec *cluster_of(const struct control *control)
@@ -78,12 +78,12 @@ static void add_observation(struct region_act *act, const struct nodes *nodes,
     if (nodes_count_in(nodes, name, true) > 0 && nodes_count_in(nodes, name, false) == 0)
         return;
     for (uint32_t i = 0; i < act->observation_count; i++) {
-        if (slice_equal(act->sights[i].name, name))
+        if (slice_equal(act->observations[i].name, name))
             return;
     }
     if (name.size > 0 && name.size < REGION_NAME_SIZE &&
         act->observation_count < REGIONS_MAX)
-        act->sights[act->observation_count++] =
+        act->observations[act->observation_count++] =
             (struct region_observation){.name = name, .may_fail_back = true};
 }
 
@@ -123,14 +123,15 @@ static void name_regions(const struct control *control, struct region_act *act)
     for (size_t i = 0; i < control->nodes.count && !has_objects; i++)
         add_observation(act, &control->nodes,
                         slice_from_string(control->nodes.items[i].region));
-    qsort(act->sights, act->observation_count, sizeof act->sights[0], by_name);
+    qsort(act->observations, act->observation_count, sizeof act->observations[0], by_name);
     for (uint32_t i = 0; i < act->observation_count; i++) {
-        const struct region_spec *region = region_spec_of(control, act->sights[i].name);
+        const struct region_spec *region =
+            region_spec_of(control, act->observations[i].name);
         int failback = region != NULL && region->failback >= 0 ? region->failback
                                                                : cluster->failover.failback;
-        act->sights[i].may_fail_back = failback == FAILBACK_AUTO;
+        act->observations[i].may_fail_back = failback == FAILBACK_AUTO;
         if (region != NULL && region->capacity.per_ms > 0) /* rounded up: 0 is unknown */
-            act->sights[i].capacity =
+            act->observations[i].capacity =
                 (region->capacity.count * 1000 + region->capacity.per_ms - 1) /
                 region->capacity.per_ms;
     }
@@ -142,7 +143,7 @@ uint32_t region_names(const struct control *control, struct slice names[REGIONS_
 
     name_regions(control, &act);
     for (uint32_t i = 0; i < act.observation_count; i++)
-        names[i] = act.sights[i].name;
+        names[i] = act.observations[i].name;
     return act.observation_count;
 }
 
@@ -177,7 +178,7 @@ static bool take_breaker(void *owner, struct slice key, const struct record *rec
         !breaker_is_out(&breaker))
         return true;
     for (uint32_t i = 0; i < outages->act->observation_count; i++) {
-        if (!slice_equal(outages->act->sights[i].name, parts.region))
+        if (!slice_equal(outages->act->observations[i].name, parts.region))
             continue;
         if (egress_breaker_is_key(parts.service)) {
             outages->ways |= 1u << i;
@@ -221,7 +222,7 @@ static void look_for_outages(struct control *control, const struct region_act *a
     record_walk(txn, BREAKER_PREFIX, take_breaker, &outages);
     txn_abort(txn);
     for (uint32_t i = 0; i < act->observation_count; i++) {
-        if (regions_phase(&region_state(control)->decided, act->sights[i].name) ==
+        if (regions_phase(&region_state(control)->decided, act->observations[i].name) ==
             REGION_ACTIVE)
             active |= 1u << i;
     }
@@ -256,7 +257,7 @@ static void look_for_outages(struct control *control, const struct region_act *a
 static void take_loads(struct region_act *act, const struct member_list *list)
 {
     for (uint32_t i = 0; i < act->observation_count; i++) {
-        struct region_observation *observation = &act->sights[i];
+        struct region_observation *observation = &act->observations[i];
         uint64_t capacity = 0;
         bool is_known = true;
         for (size_t k = 0; k < list->count; k++) {
@@ -294,14 +295,14 @@ static void observe_regions(struct control *control, struct region_act *act,
                 line->is_reachable || restart_is_peer_restarting(control, line->id)};
         for (size_t j = 0; j < list.count && j < REACHABILITY_SITES_MAX; j++) {
             for (unsigned k = 0; k < line->hears_count; k++) {
-                if (line->hears[k] == list.lines[j].id)
+                if (line->reachable_peers[k] == list.lines[j].id)
                     site->hears |= 1u << j;
             }
         }
     }
     take_loads(act, &list);
     for (uint32_t i = 0; i < act->observation_count; i++)
-        regions[i].name = act->sights[i].name;
+        regions[i].name = act->observations[i].name;
     look_for_outages(control, act, regions);
     if (state->term != control->view->replica.term ||
         state->is_leader != control_is_leader(control))
@@ -311,7 +312,7 @@ static void observe_regions(struct control *control, struct region_act *act,
     reachability_look(&state->reachability, sites, count, regions, act->observation_count,
                       now_ms);
     for (uint32_t i = 0; i < act->observation_count; i++)
-        reachability_tell(&state->reachability, &act->sights[i], now_ms);
+        reachability_fill(&state->reachability, &act->observations[i], now_ms);
 }
 
 void region_act_of(struct control *control, struct region_act *ret_act)
@@ -346,7 +347,7 @@ static void update_workers(struct control *control, const struct region_act *act
     bool stands_in = false;
 
     for (uint32_t i = 0; i < act->observation_count; i++) {
-        const struct region_observation *observation = &act->sights[i];
+        const struct region_observation *observation = &act->observations[i];
         if (slice_equal(observation->name, slice_from_string(control->region))) {
             if (observation->capacity > 0 && observation->load > observation->capacity)
                 excess = (observation->load - observation->capacity) * HEALTH_STATE_ALL /
@@ -361,7 +362,7 @@ static void update_workers(struct control *control, const struct region_act *act
         if (region_is_avoided(control, observation->name))
             avoided |= health_state_region_bit(control->health_state, observation->name);
     }
-    health_state_say_regions(control->health_state, avoided,
+    health_state_set_regions(control->health_state, avoided,
                              stands_in ? (uint32_t)excess : 0);
 }
 
@@ -380,7 +381,7 @@ static void region_tick(struct control *control)
     if (act.observation_count < 2 && state->decided.count == 0)
         return;
     next = state->decided;
-    if (!regions_decide(&next, &act.rules, act.sights, act.observation_count,
+    if (!regions_decide(&next, &act.rules, act.observations, act.observation_count,
                         log_clock_now_ms(control)))
         return;
     const struct command_header header = {.wall_ms = time_wall_ms(),

@@ -17,20 +17,22 @@
 #define DRAIN_MS     300000
 #define DRAIN_MAX_MS 86400000
 
-static const struct form region_form = {
-    .fields = {{"over", FORM_TEXT, "For drain: the duration of the ramp, 24h at most."},
-               {"force", FORM_FLAG, "Proceed even if that is not safe."},
-               {"dryRun", FORM_FLAG, "Check the change without applying it."}},
+static const struct body_fields region_form = {
+    .fields = {{"over", BODY_FIELD_TEXT,
+                "For drain: the duration of the ramp, 24h at most."},
+               {"force", BODY_FIELD_FLAG, "Proceed even if that is not safe."},
+               {"dryRun", BODY_FIELD_FLAG, "Check the change without applying it."}},
     .refusal = GW_INVALID,
     .may_be_missing = true};
 
-static void emit_number(struct emit *emit, const char *key, uint64_t value, bool is_known)
+static void emit_number(struct json_writer *writer, const char *key, uint64_t value,
+                        bool is_known)
 {
-    emit_key(emit, key);
+    json_write_key(writer, key);
     if (is_known)
-        emit_u64(emit, value);
+        json_write_u64(writer, value);
     else
-        emit_null(emit);
+        json_write_null(writer);
 }
 
 static void count_nodes(const struct member_list *list, struct slice region,
@@ -47,7 +49,7 @@ static void count_nodes(const struct member_list *list, struct slice region,
     }
 }
 
-static void emit_region(struct emit *emit, struct control *control,
+static void emit_region(struct json_writer *writer, struct control *control,
                         const struct region_observation *observation,
                         const struct member_list *list)
 {
@@ -57,63 +59,64 @@ static void emit_region(struct emit *emit, struct control *control,
     unsigned nodes, live;
 
     count_nodes(list, observation->name, &nodes, &live);
-    emit_key(emit, "name");
-    emit_string(emit, observation->name);
-    emit_key(emit, "state");
-    emit_cstring(emit, region_phase_name(region == NULL ? REGION_ACTIVE : region->phase));
-    emit_key(emit, "reason");
-    emit_cstring(emit,
-                 region_cause_name(region == NULL ? REGION_CAUSE_NONE : region->cause));
-    emit_key(emit, "orderSuspended");
-    emit_bool(emit, region != NULL && region->is_order_suspended);
-    log_clock_emit(emit, control, "since", region == NULL ? 0 : region->since_ms);
-    emit_key(emit, "share");
-    emit_u64(emit, region_share_of(control, observation->name) / 100);
-    emit_number(emit, "nodes", nodes, true);
-    emit_number(emit, "live", live, true);
-    emit_key(emit, "well");
+    json_write_key(writer, "name");
+    json_write_string(writer, observation->name);
+    json_write_key(writer, "state");
+    json_write_cstring(writer,
+                       region_phase_name(region == NULL ? REGION_ACTIVE : region->phase));
+    json_write_key(writer, "reason");
+    json_write_cstring(
+        writer, region_cause_name(region == NULL ? REGION_CAUSE_NONE : region->cause));
+    json_write_key(writer, "orderSuspended");
+    json_write_bool(writer, region != NULL && region->is_order_suspended);
+    log_clock_emit(writer, control, "since", region == NULL ? 0 : region->since_ms);
+    json_write_key(writer, "share");
+    json_write_u64(writer, region_share_of(control, observation->name) / 100);
+    emit_number(writer, "nodes", nodes, true);
+    emit_number(writer, "live", live, true);
+    json_write_key(writer, "well");
     if (is_leader)
-        emit_bool(emit, observation->is_well);
+        json_write_bool(writer, observation->is_well);
     else
-        emit_null(emit);
-    emit_number(emit, "load", observation->load, is_leader);
-    emit_number(emit, "capacity", observation->capacity, observation->capacity != 0);
+        json_write_null(writer);
+    emit_number(writer, "load", observation->load, is_leader);
+    emit_number(writer, "capacity", observation->capacity, observation->capacity != 0);
     const struct autoscale_item *autoscale = autoscale_find(control, observation->name);
-    emit_number(emit, "busy", autoscale == NULL ? 0 : autoscale->busy / 100,
+    emit_number(writer, "busy", autoscale == NULL ? 0 : autoscale->busy / 100,
                 is_leader && autoscale != NULL);
-    emit_number(emit, "desiredNodes", autoscale == NULL ? 0 : autoscale->autoscale.desired,
-                autoscale != NULL);
+    emit_number(writer, "desiredNodes",
+                autoscale == NULL ? 0 : autoscale->autoscale.desired, autoscale != NULL);
 }
 
-static void emit_regions(struct emit *emit, struct control *control)
+static void emit_regions(struct json_writer *writer, struct control *control)
 {
     struct member_list list;
     struct region_act act;
 
     region_act_of(control, &act);
     members_gather(control, &list);
-    emit_array(emit);
+    json_write_array(writer);
     for (uint32_t i = 0; i < act.observation_count; i++) {
-        emit_object(emit);
-        emit_region(emit, control, &act.sights[i], &list);
-        emit_object_end(emit);
+        json_write_object(writer);
+        emit_region(writer, control, &act.observations[i], &list);
+        json_write_object_end(writer);
     }
-    emit_array_end(emit);
+    json_write_array_end(writer);
 }
 
 static void reply_with_regions(struct request *request, const bool *changed)
 {
     struct control *control = request->control;
-    struct emit emit;
+    struct json_writer writer;
 
-    request_begin_own(request, &emit);
+    request_begin_own(request, &writer);
     if (changed != NULL) {
-        emit_key(&emit, "changed");
-        emit_bool(&emit, *changed);
+        json_write_key(&writer, "changed");
+        json_write_bool(&writer, *changed);
     }
-    emit_key(&emit, "regions");
-    emit_regions(&emit, control);
-    emit_object_end(&emit);
+    json_write_key(&writer, "regions");
+    emit_regions(&writer, control);
+    json_write_object_end(&writer);
     request_reply(request, 200, buffer_slice(&request->out));
 }
 
@@ -137,75 +140,75 @@ static bool hears_region(const struct control *control, const struct member_list
             continue;
         hears |= other == line || (is_self && other->is_reachable);
         for (unsigned k = 0; k < line->hears_count; k++)
-            hears |= line->hears[k] == other->id;
+            hears |= line->reachable_peers[k] == other->id;
     }
     return hears;
 }
 
 /* This is the local view. The leader decides by its own. */
-static void emit_evidence(struct emit *emit, const struct control *control,
+static void emit_evidence(struct json_writer *writer, const struct control *control,
                           const struct region_observation *observation,
                           const struct member_list *list)
 {
     const struct reachability_item *item =
         reachability_find(&region_state(control)->reachability, observation->name);
 
-    emit_key(emit, "evidence");
-    emit_object(emit);
-    emit_key(emit, "seenBy");
-    emit_cstring(emit, control->options.identity.name);
-    emit_number(emit, "absentMs", observation->absent_ms, true);
-    emit_number(emit, "failingMs", observation->failing_ms, true);
-    emit_number(emit, "cleanMs", observation->clean_ms, true);
-    emit_number(emit, "servicesOut", item == NULL ? 0 : item->out, item != NULL);
-    emit_key(emit, "votes");
-    emit_object(emit);
+    json_write_key(writer, "evidence");
+    json_write_object(writer);
+    json_write_key(writer, "seenBy");
+    json_write_cstring(writer, control->options.identity.name);
+    emit_number(writer, "absentMs", observation->absent_ms, true);
+    emit_number(writer, "failingMs", observation->failing_ms, true);
+    emit_number(writer, "cleanMs", observation->clean_ms, true);
+    emit_number(writer, "servicesOut", item == NULL ? 0 : item->out, item != NULL);
+    json_write_key(writer, "votes");
+    json_write_object(writer);
     for (size_t i = 0; i < list->count; i++) {
         const struct member_line *line = &list->lines[i];
         if (line->node == NULL)
             continue;
-        emit_key(emit, line->node->name);
-        emit_cstring(emit, !line->is_reachable ? "unheard"
-                           : hears_region(control, list, line, observation->name)
-                               ? "present"
-                               : "absent");
+        json_write_key(writer, line->node->name);
+        json_write_cstring(writer, !line->is_reachable ? "unheard"
+                                   : hears_region(control, list, line, observation->name)
+                                       ? "present"
+                                       : "absent");
     }
-    emit_object_end(emit);
-    emit_object_end(emit);
+    json_write_object_end(writer);
+    json_write_object_end(writer);
 }
 
-static void emit_rules(struct emit *emit, const struct region_rules *rules,
+static void emit_rules(struct json_writer *writer, const struct region_rules *rules,
                        const struct region_observation *observation)
 {
-    emit_key(emit, "rules");
-    emit_object(emit);
-    emit_key(emit, "mode");
-    emit_cstring(emit, rules->is_auto ? "auto" : "manual");
-    emit_number(emit, "evacuateAfterMs", rules->evacuate_after_ms, true);
-    emit_key(emit, "failback");
-    emit_cstring(emit, observation->may_fail_back ? "auto" : "manual");
-    emit_number(emit, "cleanForMs", rules->clean_for_ms, true);
-    emit_number(emit, "stepTimeMs", rules->step_ms, true);
-    emit_key(emit, "steps");
-    emit_array(emit);
+    json_write_key(writer, "rules");
+    json_write_object(writer);
+    json_write_key(writer, "mode");
+    json_write_cstring(writer, rules->is_auto ? "auto" : "manual");
+    emit_number(writer, "evacuateAfterMs", rules->evacuate_after_ms, true);
+    json_write_key(writer, "failback");
+    json_write_cstring(writer, observation->may_fail_back ? "auto" : "manual");
+    emit_number(writer, "cleanForMs", rules->clean_for_ms, true);
+    emit_number(writer, "stepTimeMs", rules->step_ms, true);
+    json_write_key(writer, "steps");
+    json_write_array(writer);
     for (uint32_t i = 0; i < rules->step_count; i++)
-        emit_u64(emit, rules->steps[i] / 100);
-    emit_array_end(emit);
-    emit_object_end(emit);
+        json_write_u64(writer, rules->steps[i] / 100);
+    json_write_array_end(writer);
+    json_write_object_end(writer);
 }
 
-static void emit_damping(struct emit *emit, const struct damping *damping,
+static void emit_damping(struct json_writer *writer, const struct damping *damping,
                          const struct damping_rules *rules, uint64_t now_ms)
 {
-    emit_key(emit, "damping");
-    emit_object(emit);
-    emit_number(emit, "penalty", damping_value(damping, rules, now_ms), true);
-    emit_key(emit, "suppressed");
-    emit_bool(emit, damping_is_suppressed(damping, rules, now_ms));
-    emit_number(emit, "suppress", rules->suppress, true);
-    emit_number(emit, "reuse", rules->reuse, true);
-    emit_number(emit, "halfLifeMs", rules->half_life_ms, true);
-    emit_object_end(emit);
+    json_write_key(writer, "damping");
+    json_write_object(writer);
+    emit_number(writer, "penalty", damping_value(damping, rules, now_ms), true);
+    json_write_key(writer, "suppressed");
+    json_write_bool(writer, damping_is_suppressed(damping, rules, now_ms));
+    emit_number(writer, "suppress", rules->suppress, true);
+    emit_number(writer, "reuse", rules->reuse, true);
+    emit_number(writer, "halfLifeMs", rules->half_life_ms, true);
+    json_write_object_end(writer);
 }
 
 static const char *outlook_of(const struct region *region, const struct region_rules *rules,
@@ -246,28 +249,28 @@ static void explain(struct request *request, const struct region_rules *rules,
         regions_find(&region_state(control)->decided, observation->name);
     uint64_t now_ms = log_clock_now_ms(control);
     struct member_list list;
-    struct emit emit;
+    struct json_writer writer;
 
     if (region == NULL)
         region = &untouched;
     members_gather(control, &list);
-    request_begin_own(request, &emit);
-    emit_region(&emit, control, observation, &list);
-    emit_key(&emit, "index");
+    request_begin_own(request, &writer);
+    emit_region(&writer, control, observation, &list);
+    json_write_key(&writer, "index");
     if (region->index != 0)
-        emit_u64_string(&emit, region->index);
+        json_write_u64_string(&writer, region->index);
     else
-        emit_null(&emit);
-    emit_number(&emit, "reasonForMs", region->seen_ms, region->seen_ms != 0);
-    emit_evidence(&emit, control, observation, &list);
-    emit_rules(&emit, rules, observation);
-    emit_damping(&emit, &region->damping, &rules->damping, now_ms);
+        json_write_null(&writer);
+    emit_number(&writer, "reasonForMs", region->seen_ms, region->seen_ms != 0);
+    emit_evidence(&writer, control, observation, &list);
+    emit_rules(&writer, rules, observation);
+    emit_damping(&writer, &region->damping, &rules->damping, now_ms);
     log_clock_emit(
-        &emit, control, "nextAt",
+        &writer, control, "nextAt",
         regions_next_ms(&region_state(control)->decided, rules, observation, now_ms));
-    emit_key(&emit, "outlook");
-    emit_cstring(&emit, outlook_of(region, rules, observation));
-    emit_object_end(&emit);
+    json_write_key(&writer, "outlook");
+    json_write_cstring(&writer, outlook_of(region, rules, observation));
+    json_write_object_end(&writer);
     request_reply(request, 200, buffer_slice(&request->out));
 }
 
@@ -277,8 +280,8 @@ static void regions_explain(struct request *request)
 
     region_act_of(request->control, &act);
     for (uint32_t i = 0; i < act.observation_count; i++) {
-        if (slice_equal(act.sights[i].name, request->parts[2])) {
-            explain(request, &act.rules, &act.sights[i]);
+        if (slice_equal(act.observations[i].name, request->parts[2])) {
+            explain(request, &act.rules, &act.observations[i]);
             return;
         }
     }
@@ -346,8 +349,9 @@ static void give_order(struct request *request)
     act.order = order;
     /* Evaluated locally first, so that a rejection or a dry run needs no log entry. */
     struct regions next = region_state(control)->decided;
-    enum result result = regions_order(&next, &order, act.sights, act.observation_count,
-                                       log_clock_now_ms(control), &err);
+    enum result result =
+        regions_order(&next, &order, act.observations, act.observation_count,
+                      log_clock_now_ms(control), &err);
     if (result != GW_OK) {
         request_fail_error(request, &err);
         return;

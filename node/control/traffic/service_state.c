@@ -10,7 +10,7 @@
 enum symptom endpoint_symptom(const struct target_service *service,
                               const struct target_endpoint *endpoint, uint64_t now_ms)
 {
-    const struct target_watch *watch = service->watch;
+    const struct target_health_settings *watch = service->watch;
     struct symptom_rules rules = {
         .failed_checks = watch->fall,
         .is_tls_unchecked = service->tls != NULL && watch->type == HEALTH_TCP,

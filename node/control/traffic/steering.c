@@ -84,7 +84,7 @@ static void find_own_addresses(struct control *control, uint64_t now_ms)
 
 /* ---- node table ---- */
 
-static void describe_self(const struct control *control, struct chart_node *node)
+static void describe_self(const struct control *control, struct node_table_node *node)
 {
     const struct steering *steering = control->steering;
 
@@ -104,14 +104,14 @@ struct slice steering_peer_status(const struct control *control,
                                   const struct member_peer *peer)
 {
     if (peer->status.size > 0 &&
-        (chart_is_heard(peer->connected, peer->seen_ms, control_now_ms(control)) ||
+        (node_table_is_heard(peer->connected, peer->seen_ms, control_now_ms(control)) ||
          restart_is_peer_restarting(control, peer->id)))
         return peer->status;
     return restart_peer_status(peer->id);
 }
 
 static void describe_peer(const struct control *control, const struct node_entry *entry,
-                          struct chart_node *node, struct steering_load *ret_load,
+                          struct node_table_node *node, struct steering_load *ret_load,
                           uint64_t now_ms)
 {
     const struct member_view *view = control->view;
@@ -127,7 +127,7 @@ static void describe_peer(const struct control *control, const struct node_entry
         const struct member_peer *peer = &view->peers[i];
         if (peer->id != entry->id)
             continue;
-        node->is_heard = chart_is_heard(peer->connected, peer->seen_ms, now_ms) ||
+        node->is_heard = node_table_is_heard(peer->connected, peer->seen_ms, now_ms) ||
                          steering_peer_status(control, peer).size > 0;
         if (peer->status.size > 0)
             status = peer->status;
@@ -155,15 +155,15 @@ static bool is_linked(const struct control *control, uint64_t id)
 
 /* Adds all nodes except witnesses to the table. Returns whether another node in this region
  * takes traffic. */
-static bool write_chart(struct control *control, uint64_t now_ms)
+static bool write_node_table(struct control *control, uint64_t now_ms)
 {
     struct steering *steering = control->steering;
-    struct chart *chart = &steering->next;
+    struct node_table *node_table = &steering->next;
     const struct headroom_limits limits = limits_of(control);
     bool has_company = false;
 
-    memset(chart, 0, sizeof *chart);
-    chart->is_stranded = steering->is_stranded;
+    memset(node_table, 0, sizeof *node_table);
+    node_table->is_stranded = steering->is_stranded;
     steering->in_flight = steering->shares = 0;
     for (size_t i = 0; i < control->nodes.count && !control->is_removed; i++) {
         const struct node_entry *entry = &control->nodes.items[i];
@@ -171,7 +171,7 @@ static bool write_chart(struct control *control, uint64_t now_ms)
         struct steering_load load = {0};
         if (nodes_is_witness(entry))
             continue;
-        struct chart_node *node = &chart->nodes[chart->count++];
+        struct node_table_node *node = &node_table->nodes[node_table->count++];
         node->id = entry->id;
         memcpy(node->name, entry->name, sizeof node->name);
         memcpy(node->region, entry->region, sizeof node->region);
@@ -184,11 +184,11 @@ static bool write_chart(struct control *control, uint64_t now_ms)
         } else {
             describe_peer(control, entry, node, &load, now_ms);
         }
-        relay_peers_weigh(control, slice_from_string(node->name),
-                          node->is_heard && node->is_ready &&
-                              (is_self || is_linked(control, node->id)) &&
-                              !region_is_avoided(control, slice_from_string(node->region)),
-                          load.busy);
+        relay_peers_set_load(
+            control, slice_from_string(node->name),
+            node->is_heard && node->is_ready && (is_self || is_linked(control, node->id)) &&
+                !region_is_avoided(control, slice_from_string(node->region)),
+            load.busy);
         if (!node->is_heard || !node->is_ready || node->share == 0)
             continue;
         has_company |= !is_self;
@@ -208,8 +208,8 @@ static bool has_settled(struct control *control, uint64_t now_ms)
 
     for (size_t i = 0; i < steering->next.count; i++)
         heard += steering->next.nodes[i].is_heard;
-    steering->has_settled |=
-        heard == steering->next.count || now_ms >= control->started_ms + CHART_SILENCE_MS;
+    steering->has_settled |= heard == steering->next.count ||
+                             now_ms >= control->started_ms + NODE_TABLE_SILENCE_MS;
     return steering->has_settled;
 }
 
@@ -227,8 +227,8 @@ static void take_load(struct control *control, uint64_t now_ms)
         sample.in_flight += load.in_flight;
         /* Rejected requests must not use up the capacity. Their cost shows as CPU time. The
          * two counters are not read atomically. */
-        if (load.begun > load.turned_away)
-            sample.requests += load.begun - load.turned_away;
+        if (load.begun > load.rejected)
+            sample.requests += load.begun - load.rejected;
         if (load.lag_ms > sample.lag_ms)
             sample.lag_ms = load.lag_ms;
         sample.processor_us += load.processor_us;
@@ -257,7 +257,7 @@ static void follow_readiness(struct control *control, bool has_company, uint64_t
         steering->is_seasoned = false;
     }
     if (steering->has_started ||
-        (!has_company && now_ms < steering->ready_ms + CHART_SILENCE_MS))
+        (!has_company && now_ms < steering->ready_ms + NODE_TABLE_SILENCE_MS))
         return;
     steering->has_started = true;
     headroom_start(&steering->headroom, has_company, steering->ready_ms);
@@ -288,15 +288,15 @@ unsigned steering_weight(const struct control *control)
     return weight == 0 || open == 0 ? 0 : 1 + (weight - 1) * open / REGION_SHARE_ALL;
 }
 
-void steering_load(const struct control *control, struct headroom_word *ret_word)
+void steering_load(const struct control *control, struct load_report *ret_word)
 {
     const struct steering *steering = control->steering;
     const struct headroom_limits limits = limits_of(control);
 
-    *ret_word = (struct headroom_word){0};
+    *ret_word = (struct load_report){0};
     if (steering == NULL)
         return;
-    *ret_word = (struct headroom_word){
+    *ret_word = (struct load_report){
         .is_ready = steering->weight > 0,
         .has_busy = true,
         .busy = headroom_busy(&steering->headroom, &limits),
@@ -424,7 +424,7 @@ static enum result open_responder(struct control *control, struct error *err)
         .open_socket = open_socket,
         .owner = control,
         .line = steering->line,
-        .chart = steering->has_settled ? &steering->next : NULL,
+        .node_table = steering->has_settled ? &steering->next : NULL,
         .steer_config =
             needs_steer_config ? steer_config_new(&control->visible->catalog) : NULL};
 
@@ -465,7 +465,7 @@ static void follow_role(struct control *control, uint64_t now_ms)
     }
 }
 
-void steering_look(struct control *control)
+void steering_update(struct control *control)
 {
     struct steering *steering = control->steering;
     uint64_t now_ms = control_now_ms(control);
@@ -476,7 +476,7 @@ void steering_look(struct control *control)
     find_own_addresses(control, now_ms);
     take_load(control, now_ms);
     steering_penalty(control, now_ms);
-    follow_readiness(control, write_chart(control, now_ms), now_ms);
+    follow_readiness(control, write_node_table(control, now_ms), now_ms);
     steering->weight = weigh(control, now_ms);
     for (size_t i = 0; i < steering->next.count; i++)
         if (steering->next.nodes[i].id == control->options.identity.node_id)
@@ -486,13 +486,14 @@ void steering_look(struct control *control)
         return;
     if (!has_settled(control, now_ms))
         steering->next.count = 0; /* until then, leave queries to other servers */
-    bool is_same = slice_equal(slice_of(&steering->next, sizeof steering->next),
-                               slice_of(&steering->told, sizeof steering->told)) &&
-                   strcmp(steering->line, steering->told_line) == 0;
+    bool is_same =
+        slice_equal(slice_of(&steering->next, sizeof steering->next),
+                    slice_of(&steering->published, sizeof steering->published)) &&
+        strcmp(steering->line, steering->told_line) == 0;
     if (is_same ||
-        !responder_set_chart(steering->responder, &steering->next, steering->line))
+        !responder_set_node_table(steering->responder, &steering->next, steering->line))
         return;
-    memcpy(&steering->told, &steering->next, sizeof steering->told);
+    memcpy(&steering->published, &steering->next, sizeof steering->published);
     memcpy(steering->told_line, steering->line, sizeof steering->told_line);
 }
 
@@ -511,13 +512,13 @@ static enum result steering_open(struct control *control, bool is_seasoned,
     restart_resume();
     steering->has_settled = restart_knows_peers();
     steering->retry_ms = UINT64_MAX; /* the first update only prepares the responses */
-    steering_look(control);
+    steering_update(control);
     steering->retry_ms = 0;
     if (!wants_responder(control))
         close_ports();
     else if (open_responder(control, err) != GW_OK)
         return err->code;
-    steering_look(control);
+    steering_update(control);
     return GW_OK;
 }
 
@@ -565,7 +566,7 @@ static enum result on_start(struct control *control, struct error *err)
 static void on_tick(struct control *control, uint64_t now_ms)
 {
     (void)now_ms;
-    steering_look(control);
+    steering_update(control);
 }
 
 static void on_hand_over(struct control *control)
@@ -583,10 +584,10 @@ static struct control_module steering_module = {
     .order = ORDER_STEERING,
     .start = on_start,
     .tick = on_tick,
-    .after_view = steering_look,
+    .after_view = steering_update,
     .on_catalog = steering_follow,
-    .on_reload = steering_look,
-    .on_drain = steering_look,
+    .on_reload = steering_update,
+    .on_drain = steering_update,
     .on_hand_over = on_hand_over,
     .describe_self = module_describe_self,
     .stop = steering_close,

@@ -8,17 +8,17 @@
 #include "node/steer/responder.h"
 
 struct control;
-struct headroom_word;
+struct load_report;
 
 /* Updates the steering state. Call it when readiness, load, peers or settings may have
  * changed. */
-void steering_look(struct control *control);
+void steering_update(struct control *control);
 
 /* Returns the percentage of its traffic that this node can take; 0 while it is not
  * ready. */
 unsigned steering_weight(const struct control *control);
 /* Returns this node's current load. */
-void steering_load(const struct control *control, struct headroom_word *ret_word);
+void steering_load(const struct control *control, struct load_report *ret_word);
 
 struct steering_counts {
     const struct responder_counts *responder; /* NULL: no port is open */

@@ -21,8 +21,8 @@ struct steering {
     uint64_t doubt_ms;    /* when to evaluate both again */
     uint64_t clear_index; /* log index at which no node was a suspect */
 
-    struct chart told, next; /* the responder's table, and the one being built */
-    struct chart_node own;   /* this node's addresses */
+    struct node_table published, next; /* the responder's table, and the one being built */
+    struct node_table_node own;        /* this node's addresses */
     char told_line[RESPONDER_LINE], line[RESPONDER_LINE];
     double in_flight, shares; /* of the region's ready nodes */
 
@@ -46,17 +46,17 @@ void steering_penalty(struct control *control, uint64_t now_ms);
 
 /* steering_status.c */
 /* Adds an address such as "10.0.0.1" or "fd00::1". Ignores invalid and excess addresses. */
-void steering_add_address(struct chart_node *node, struct slice text);
-void steering_forget_addresses(struct chart_node *node);
+void steering_add_address(struct node_table_node *node, struct slice text);
+void steering_forget_addresses(struct node_table_node *node);
 /* Lists this node's open listeners. `ports` must have capacity for the maximum number of
  * ports. */
-unsigned steering_ports(const struct control *control, struct chart_port *ports);
+unsigned steering_ports(const struct control *control, struct node_table_port *ports);
 /* A peer's load, from its status. Keys that an older version omits leave the values
  * unchanged. */
 struct steering_load {
     uint64_t in_flight, busy; /* busy: see headroom.h */
 };
-void steering_read(struct slice status, struct chart_node *node,
+void steering_read(struct slice status, struct node_table_node *node,
                    struct steering_load *ret_load);
 
 #endif

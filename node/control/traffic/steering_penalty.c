@@ -14,7 +14,7 @@ struct suspects {
     const struct nodes *nodes;
     struct slice region;
     uint64_t log_ms;
-    bool is_one[MEMBER_PEERS]; /* indexed like the node list */
+    bool is_one[PEER_MAX]; /* indexed like the node list */
 };
 
 static bool take_suspects(void *owner, struct slice key, const struct record *record)

@@ -10,7 +10,7 @@
 #include <arpa/inet.h>
 #include <stdio.h>
 
-void steering_add_address(struct chart_node *node, struct slice text)
+void steering_add_address(struct node_table_node *node, struct slice text)
 {
     char copy[64];
     uint8_t bytes[16];
@@ -19,22 +19,22 @@ void steering_add_address(struct chart_node *node, struct slice text)
     if (text.size >= sizeof copy)
         return;
     if (inet_pton(AF_INET, copy, bytes) == 1) {
-        if (node->ip4_count < CHART_ADDRESSES)
+        if (node->ip4_count < NODE_TABLE_ADDRESSES)
             memcpy(node->ip4[node->ip4_count++], bytes, 4);
     } else if (inet_pton(AF_INET6, copy, bytes) == 1) {
-        if (node->ip6_count < CHART_ADDRESSES)
+        if (node->ip6_count < NODE_TABLE_ADDRESSES)
             memcpy(node->ip6[node->ip6_count++], bytes, 16);
     }
 }
 
-void steering_forget_addresses(struct chart_node *node)
+void steering_forget_addresses(struct node_table_node *node)
 {
     node->ip4_count = node->ip6_count = 0;
     memset(node->ip4, 0, sizeof node->ip4); /* node tables are compared as bytes */
     memset(node->ip6, 0, sizeof node->ip6);
 }
 
-unsigned steering_ports(const struct control *control, struct chart_port *ports)
+unsigned steering_ports(const struct control *control, struct node_table_port *ports)
 {
     unsigned count = 0;
 
@@ -42,8 +42,8 @@ unsigned steering_ports(const struct control *control, struct chart_port *ports)
         const struct listener_entry *entry = &publish_state(control)->listeners[i];
         struct slice host;
         uint16_t port;
-        if (entry->state != LISTENER_OPEN || count == CHART_PORTS ||
-            entry->age_rank >= CHART_PORTS ||
+        if (entry->state != LISTENER_OPEN || count == NODE_TABLE_PORTS ||
+            entry->age_rank >= NODE_TABLE_PORTS ||
             !host_port_parse(slice_from_string(entry->bind), true, &host, &port) ||
             port == 0)
             continue;
@@ -56,10 +56,10 @@ unsigned steering_ports(const struct control *control, struct chart_port *ports)
 static void steering_pack(struct control *control, struct buffer *status)
 {
     const struct steering *steering = control->steering;
-    const struct chart_node *own = &steering->own;
-    struct chart_port ports[CHART_PORTS];
+    const struct node_table_node *own = &steering->own;
+    struct node_table_port ports[NODE_TABLE_PORTS];
     char text[ADDRESS_TEXT_SIZE];
-    struct headroom_word load;
+    struct load_report load;
 
     steering_load(control, &load);
     pack_text(status, SLICE("restarting"));
@@ -95,75 +95,75 @@ static void steering_pack(struct control *control, struct buffer *status)
     }
 }
 
-static bool read_addresses(struct wire *wire, struct chart_node *node)
+static bool read_addresses(struct unpack_reader *reader, struct node_table_node *node)
 {
     size_t count;
     struct slice text;
 
-    if (!wire_read_array(wire, &count))
+    if (!unpack_read_array(reader, &count))
         return false;
     steering_forget_addresses(node);
     for (; count > 0; count--) {
-        if (!wire_read_string(wire, &text))
+        if (!unpack_read_string(reader, &text))
             return false;
         steering_add_address(node, text);
     }
     return true;
 }
 
-static bool read_ports(struct wire *wire, struct chart_node *node)
+static bool read_ports(struct unpack_reader *reader, struct node_table_node *node)
 {
     size_t count;
     struct slice listener;
     uint64_t port;
 
-    if (!wire_read_array(wire, &count))
+    if (!unpack_read_array(reader, &count))
         return false;
     for (; count > 1; count -= 2) {
-        if (!wire_read_string(wire, &listener) || !wire_read_u64(wire, &port))
+        if (!unpack_read_string(reader, &listener) || !unpack_read_u64(reader, &port))
             return false;
-        if (node->port_count == CHART_PORTS || port > UINT16_MAX || listener.size > 63)
+        if (node->port_count == NODE_TABLE_PORTS || port > UINT16_MAX || listener.size > 63)
             continue;
-        struct chart_port *out = &node->ports[node->port_count++];
+        struct node_table_port *out = &node->ports[node->port_count++];
         snprintf(out->listener, sizeof out->listener, "%.*s", SLICE_ARG(listener));
         out->port = (uint16_t)port;
     }
     return count == 0;
 }
 
-void steering_read(struct slice status, struct chart_node *node,
+void steering_read(struct slice status, struct node_table_node *node,
                    struct steering_load *ret_load)
 {
-    struct wire wire;
+    struct unpack_reader reader;
     size_t count;
     uint64_t weight = node->weight, share = node->share;
     bool ok = true;
 
-    wire_init(&wire, status);
-    if (status.size == 0 || !wire_read_map(&wire, &count))
+    unpack_reader_init(&reader, status);
+    if (status.size == 0 || !unpack_read_map(&reader, &count))
         return;
     for (size_t i = 0; ok && i < count; i++) {
         struct slice key;
-        if (!wire_read_string(&wire, &key))
+        if (!unpack_read_string(&reader, &key))
             break;
         if (slice_equal(key, SLICE("ready")))
-            ok = wire_read_bool(&wire, &node->is_ready);
+            ok = unpack_read_bool(&reader, &node->is_ready);
         else if (slice_equal(key, SLICE("weight")))
-            ok = wire_read_u64(&wire, &weight);
+            ok = unpack_read_u64(&reader, &weight);
         else if (slice_equal(key, SLICE("share")))
-            ok = wire_read_u64(&wire, &share);
+            ok = unpack_read_u64(&reader, &share);
         else if (slice_equal(key, SLICE("flight")))
-            ok = wire_read_u64(&wire, &ret_load->in_flight);
+            ok = unpack_read_u64(&reader, &ret_load->in_flight);
         else if (slice_equal(key, SLICE("busy")))
-            ok = wire_read_u64(&wire, &ret_load->busy);
+            ok = unpack_read_u64(&reader, &ret_load->busy);
         else if (slice_equal(key, SLICE("dns")))
-            ok = wire_read_bool(&wire, &node->has_dns);
+            ok = unpack_read_bool(&reader, &node->has_dns);
         else if (slice_equal(key, SLICE("entry")))
-            ok = read_addresses(&wire, node);
+            ok = read_addresses(&reader, node);
         else if (slice_equal(key, SLICE("ports")))
-            ok = read_ports(&wire, node);
+            ok = read_ports(&reader, node);
         else
-            ok = wire_skip(&wire, NULL);
+            ok = unpack_skip(&reader, NULL);
     }
     node->weight = (uint16_t)(weight > 100 ? 100 : weight);
     node->share = (uint16_t)(share > 1000 ? 1000 : share);

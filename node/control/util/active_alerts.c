@@ -29,10 +29,10 @@ static size_t find(const struct active_alerts *active_alerts, enum event_type ty
     return i;
 }
 
-void active_alerts_recall(struct active_alerts *active_alerts, const struct event *event)
+void active_alerts_replay(struct active_alerts *active_alerts, const struct event *event)
 {
     size_t at = find(active_alerts, event->type, event->object);
-    struct trouble *trouble = &active_alerts->items[at];
+    struct active_alert *trouble = &active_alerts->items[at];
 
     if (active_alerts_end(event->type).size == 0 ||
         event->object.size >= sizeof trouble->object)
@@ -50,8 +50,9 @@ void active_alerts_recall(struct active_alerts *active_alerts, const struct even
     snprintf(trouble->value, sizeof trouble->value, "%.*s", SLICE_ARG(event->value));
 }
 
-bool active_alerts_are_news(const struct active_alerts *active_alerts, enum event_type type,
-                            struct slice object, struct slice value)
+bool active_alerts_has_changed(const struct active_alerts *active_alerts,
+                               enum event_type type, struct slice object,
+                               struct slice value)
 {
     size_t at = find(active_alerts, type, object);
 

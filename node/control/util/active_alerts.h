@@ -11,7 +11,7 @@
 
 struct active_alerts {
     size_t count;
-    struct trouble {
+    struct active_alert {
         enum event_type type;
         char object[80], value[16];
     } items[ACTIVE_ALERTS_MAX];
@@ -19,10 +19,11 @@ struct active_alerts {
 
 /* Updates the list from an event. Pass events in log order. Other event types are
  * ignored. */
-void active_alerts_recall(struct active_alerts *active_alerts, const struct event *event);
+void active_alerts_replay(struct active_alerts *active_alerts, const struct event *event);
 /* Whether `value` differs from the state of `object` that the log last recorded. */
-bool active_alerts_are_news(const struct active_alerts *active_alerts, enum event_type type,
-                            struct slice object, struct slice value);
+bool active_alerts_has_changed(const struct active_alerts *active_alerts,
+                               enum event_type type, struct slice object,
+                               struct slice value);
 /* Returns the value that ends an alert of this type: "enough", "same" or "renewed". */
 struct slice active_alerts_end(enum event_type type);
 

@@ -117,8 +117,8 @@ static enum result read_kinds(struct txn *txn, const struct catalog_version *bef
             reading.ahead = cow_set_next(&reading.before);
         }
         char prefix[RESOURCE_KEY_MAX];
-        size_t size = strlen(kind_word((enum kind)kind));
-        memcpy(prefix, kind_word((enum kind)kind), size);
+        size_t size = strlen(kind_key((enum kind)kind));
+        memcpy(prefix, kind_key((enum kind)kind), size);
         prefix[size++] = '/';
 
         enum result result =

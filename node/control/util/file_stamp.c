@@ -26,7 +26,7 @@ void file_stamp_note(struct buffer *marks, const char *path)
     buffer_append(marks, text, strlen(text) + 1);
 }
 
-bool file_stamp_are_stale(const struct buffer *marks)
+bool file_stamp_has_changed(const struct buffer *marks)
 {
     const char *at = marks->data, *end = marks->data + marks->size;
     char text[96];

@@ -10,6 +10,6 @@
  * detected. */
 void file_stamp_note(struct buffer *marks, const char *path);
 /* Whether one of the files has changed, appeared or disappeared. */
-bool file_stamp_are_stale(const struct buffer *marks);
+bool file_stamp_has_changed(const struct buffer *marks);
 
 #endif

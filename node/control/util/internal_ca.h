@@ -13,7 +13,7 @@
 #include "pki/secret.h"
 
 /* Adds a new CA to `change` if the change needs one and `before` has none. The key is in
- * clear text: call secrets_settle() next. */
+ * clear text: call secrets_seal_change() next. */
 enum result internal_ca_provide(struct change *change, const struct catalog *before,
                                 uint64_t now_ms, struct error *err);
 /* Reports a change that leaves internal Certificates in `after` without a usable CA. */

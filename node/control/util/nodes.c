@@ -1,4 +1,4 @@
-/* There are at most MEMBER_PEERS records. Reading all of them whenever more entries
+/* There are at most PEER_MAX records. Reading all of them whenever more entries
  * are visible is cheaper than tracking which entries changed nodes. */
 #include "node/control/util/nodes.h"
 
@@ -21,7 +21,7 @@ static bool take_node(void *owner, struct slice key, const struct record *record
     struct node_record node;
 
     (void)key;
-    if (nodes->count == MEMBER_PEERS)
+    if (nodes->count == PEER_MAX)
         return false;
     if (!node_record_unpack(record->value, &node))
         return true;
@@ -77,7 +77,7 @@ enum result nodes_read(struct env *env, struct nodes *ret_nodes)
 }
 
 struct formers {
-    struct member_former *out;
+    struct member_stale_peer *out;
     size_t count, max;
 };
 
@@ -88,14 +88,14 @@ static bool take_former(void *owner, struct slice key, const struct record *reco
 
     (void)key;
     if (node_record_unpack(record->value, &node)) {
-        struct member_former *former = &formers->out[formers->count++];
+        struct member_stale_peer *former = &formers->out[formers->count++];
         former->id = node.id;
         copy(former->address, sizeof former->address, node.peer);
     }
     return formers->count < formers->max;
 }
 
-size_t nodes_formers(struct env *env, struct member_former *out, size_t max)
+size_t nodes_stale_peers(struct env *env, struct member_stale_peer *out, size_t max)
 {
     struct formers formers = {.out = out, .max = max};
     struct txn *txn;
@@ -136,9 +136,9 @@ static enum membership_plan_request request_of(const char *role)
     return MEMBERSHIP_PLAN_AUTO;
 }
 
-void nodes_tell(const struct nodes *nodes, struct member *member)
+void nodes_configure_member(const struct nodes *nodes, struct member *member)
 {
-    struct member_node told[MEMBER_PEERS];
+    struct member_node told[PEER_MAX];
 
     for (size_t i = 0; i < nodes->count; i++) {
         const struct node_entry *entry = &nodes->items[i];

@@ -18,7 +18,7 @@ struct node_entry {
 struct nodes {
     struct record_state state; /* at the time of the read */
     size_t count;
-    struct node_entry items[MEMBER_PEERS];
+    struct node_entry items[PEER_MAX];
     char cluster_name[64];
     uint64_t format; /* the stored format */
 };
@@ -31,9 +31,9 @@ bool nodes_is_witness(const struct node_entry *node);
 /* Counts either the witnesses or the other nodes of a region. */
 unsigned nodes_count_in(const struct nodes *nodes, struct slice region, bool are_witnesses);
 /* Lists the nodes that `cluster recover` excluded. */
-size_t nodes_formers(struct env *env, struct member_former *out, size_t max);
+size_t nodes_stale_peers(struct env *env, struct member_stale_peer *out, size_t max);
 /* Passes the peers' addresses and requested roles to the Raft member. */
-void nodes_tell(const struct nodes *nodes, struct member *member);
+void nodes_configure_member(const struct nodes *nodes, struct member *member);
 /* Which nodes count as voters: the current ones, or also every gateway that may become
  * one. */
 enum nodes_votes { NODES_VOTING, NODES_WILLING };

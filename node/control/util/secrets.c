@@ -13,7 +13,8 @@
 
 #include <stdio.h>
 
-struct slice secret_place(const struct resource *resource, const char *path, char out[256])
+struct slice secret_location(const struct resource *resource, const char *path,
+                             char out[256])
 {
     int size = snprintf(out, 256, "%.*s/%s", SLICE_ARG(resource->key), path);
 
@@ -33,7 +34,7 @@ enum result secrets_read(const struct secret_keys *keys, const struct resource *
                    ? GW_OK
                    : error_set(err, GW_NO_MEMORY, "out of memory");
     case BLOB_SEALED:
-        return secret_open(keys, secret_place(resource, path, place), blob->value, out,
+        return secret_open(keys, secret_location(resource, path, place), blob->value, out,
                            &is_old, err);
     case BLOB_NODE_FILE:
         snprintf(file, sizeof file, "%.*s", SLICE_ARG(blob->value));
@@ -205,7 +206,7 @@ static void keep_same(const struct settling *settling, const char *path,
     if (old == NULL || !may_keep(settling, given, old->value))
         return;
     buffer_init(&before, SECRET_MAX);
-    if (secret_open(settling->keys, secret_place(settling->resource, path, place),
+    if (secret_open(settling->keys, secret_location(settling->resource, path, place),
                     old->value, &before, &is_old, &err) == GW_OK &&
         slice_equal(buffer_slice(&before), given->plain) &&
         !(is_old && settling->author->is_rotation)) {
@@ -226,7 +227,7 @@ static void store(const struct settling *settling, const char *path,
 
     buffer_init(&text, 0);
     const struct seal_key *key = &settling->keys->key;
-    const struct slice at = secret_place(settling->resource, path, place);
+    const struct slice at = secret_location(settling->resource, path, place);
     const enum result result =
         settling->author->stores_owners && !given->is_private_key
             ? secret_store_owned(key, at, given->origin, given->owner, given->plain, &text,
@@ -339,7 +340,7 @@ static void settle(void *context, const char *path, const struct field *field,
         if (plain.failed)
             error_set(&err, GW_INVALID, "the secret is larger than 64 KiB");
     } else {
-        secret_open(settling->keys, secret_place(settling->resource, path, place),
+        secret_open(settling->keys, secret_location(settling->resource, path, place),
                     blob->value, &plain, &is_old, &err);
     }
     if (err.code != GW_OK) {
@@ -360,9 +361,9 @@ static void settle(void *context, const char *path, const struct field *field,
     buffer_wipe(&plain);
 }
 
-void secrets_settle(const struct secret_keys *keys, struct change *change,
-                    const struct catalog *before, struct secret_author *author,
-                    struct diagnostics *diagnostics)
+void secrets_seal_change(const struct secret_keys *keys, struct change *change,
+                         const struct catalog *before, struct secret_author *author,
+                         struct diagnostics *diagnostics)
 {
     for (size_t i = 0; i < change->count; i++) {
         struct change_item *item = &change->items[i];
@@ -399,7 +400,7 @@ static void look(void *context, const char *path, const struct field *field,
     if (blob->form != BLOB_SEALED)
         return;
     buffer_init(&plain, SECRET_MAX);
-    if (secret_open(looking->keys, secret_place(looking->resource, path, place),
+    if (secret_open(looking->keys, secret_location(looking->resource, path, place),
                     blob->value, &plain, &is_old, &err) == GW_OK)
         looking->is_old |= is_old;
     buffer_wipe(&plain);

@@ -16,16 +16,16 @@ struct secret_author {
     struct slice operator_name; /* empty: an admin, or the cluster itself */
     bool is_rotation;           /* what only the other key opens is sealed again */
     bool stores_owners;         /* the stored format is 7 or later */
-    /* Stored texts whose content the operator supplied in this change. secrets_settle()
-     * fills it; the keys borrow from the change. */
+    /* Stored texts whose content the operator supplied in this change.
+     * secrets_seal_change() fills it; the keys borrow from the change. */
     struct table supplied;
 };
 
 /* Reports each problem at the object that has it. */
-void secrets_settle(const struct secret_keys *keys, struct change *change,
-                    const struct catalog *before, struct secret_author *author,
-                    struct diagnostics *diagnostics);
-/* After secrets_settle(): whether the secret is the operator's own. */
+void secrets_seal_change(const struct secret_keys *keys, struct change *change,
+                         const struct catalog *before, struct secret_author *author,
+                         struct diagnostics *diagnostics);
+/* After secrets_seal_change(): whether the secret is the operator's own. */
 bool secrets_is_owned(const struct secret_author *author, const struct blob *blob);
 /* Whether `old`, which may be NULL, has the same blob at `path`. */
 bool secrets_is_unchanged(const struct resource *old, const char *path,
@@ -46,6 +46,7 @@ enum result secrets_read(const struct secret_keys *keys, const struct resource *
                          const char *path, const struct blob *blob, struct buffer *marks,
                          struct buffer *out, struct error *err);
 /* Returns the secret's location, such as "certificate/shop/spec.key". */
-struct slice secret_place(const struct resource *resource, const char *path, char out[256]);
+struct slice secret_location(const struct resource *resource, const char *path,
+                             char out[256]);
 
 #endif

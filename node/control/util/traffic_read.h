@@ -5,13 +5,13 @@
 
 #include "node/observe/metrics.h"
 
-enum traffic_sort { TRAFFIC_ROUTES, TRAFFIC_SERVICES, TRAFFIC_SORTS };
+enum traffic_kind { TRAFFIC_ROUTES, TRAFFIC_SERVICES, TRAFFIC_SORTS };
 /* A route's requests are refused (4xx) or failed (5xx). For a service, the classes
  * count attempts, which exclude refused requests. */
 enum traffic_class { TRAFFIC_GOOD, TRAFFIC_REFUSED, TRAFFIC_FAILED, TRAFFIC_CANCELLED };
 
 struct traffic_item {
-    enum traffic_sort sort;
+    enum traffic_kind sort;
     struct slice name;
     enum traffic_class class;
     uint64_t count;          /* 0: the item has only latencies */

@@ -25,7 +25,7 @@ struct failure_table_set { /* a cache line */
 enum { SLOT_FREE, SLOT_BUSY, SLOT_FULL };
 struct failure_table_slot {
     _Atomic int state; /* only the thread that set BUSY may access the entry */
-    struct strike strike;
+    struct ban_candidate strike;
 };
 
 bool failure_table_init(struct failure_table *table)
@@ -178,7 +178,7 @@ void failure_table_add(struct failure_table *table, const struct ban_plan *plan,
         enqueue_report(table, plan, &who.client, sum_of(next));
 }
 
-bool failure_table_take(struct failure_table *table, struct strike *ret_strike)
+bool failure_table_take(struct failure_table *table, struct ban_candidate *ret_candidate)
 {
     if (atomic_load_explicit(&table->waiting, memory_order_acquire) == 0)
         return false;
@@ -186,7 +186,7 @@ bool failure_table_take(struct failure_table *table, struct strike *ret_strike)
         struct failure_table_slot *slot = &table->tray[i];
         if (atomic_load_explicit(&slot->state, memory_order_acquire) != SLOT_FULL)
             continue;
-        *ret_strike = slot->strike;
+        *ret_candidate = slot->strike;
         atomic_store_explicit(&slot->state, SLOT_FREE, memory_order_release);
         atomic_fetch_sub_explicit(&table->waiting, 1, memory_order_relaxed);
         return true;

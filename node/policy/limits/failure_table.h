@@ -39,7 +39,7 @@ static inline bool ban_plan_has(const struct ban_plan *plan, unsigned status)
     return status < 640 && (plan->status_bits[status / 64] >> status % 64 & 1) != 0;
 }
 
-struct strike {
+struct ban_candidate {
     struct cidr client;
     char why[BAN_WHY_SIZE]; /* the section's name */
     struct ban_rules rules;
@@ -67,6 +67,6 @@ void failure_table_add(struct failure_table *table, const struct ban_plan *plan,
                        const uint8_t *ip, bool is_ip6, uint64_t now_ms);
 /* One thread. Takes the next client that reached its threshold. False: there are no
  * more. */
-bool failure_table_take(struct failure_table *table, struct strike *ret_strike);
+bool failure_table_take(struct failure_table *table, struct ban_candidate *ret_candidate);
 
 #endif

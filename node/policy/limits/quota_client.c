@@ -228,8 +228,8 @@ void quota_client_granted(struct quota_client *client, const struct quota_grant 
                       asked_ms + client->quotas->times.grant_ms, now_ms * 1000000u);
 }
 
-void quota_client_pleaded(struct quota_client *client, const struct quota_ask *ask,
-                          uint64_t now_ms)
+void quota_client_lend_floor(struct quota_client *client, const struct quota_ask *ask,
+                             uint64_t now_ms)
 {
     uint32_t number = quota_table_place(client->quotas, ask->key, now_ms * 1000000u);
 

@@ -27,8 +27,8 @@ void quota_client_granted(struct quota_client *client, const struct quota_grant 
                           uint64_t asked_ms, uint64_t now_ms);
 /* An owner needs this node's floor. The node then requests nothing and reports no
  * demand. */
-void quota_client_pleaded(struct quota_client *client, const struct quota_ask *ask,
-                          uint64_t now_ms);
+void quota_client_lend_floor(struct quota_client *client, const struct quota_ask *ask,
+                             uint64_t now_ms);
 /* There is no owner to ask: empties the queue of keys. */
 void quota_client_rest(struct quota_client *client);
 /* The number of keys for which it requests grants. */

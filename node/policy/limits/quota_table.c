@@ -155,7 +155,7 @@ static struct view look(const struct quota_table *table, const struct quota_rule
     uint64_t from_ms = get(&table->start_ms);
     if (place != NULL && get(&place->floor_ms) > from_ms)
         from_ms = get(&place->floor_ms);
-    if (GW_PLANTED("quota-floor-at-once"))
+    if (GW_INJECTED_BUG("quota-floor-at-once"))
         from_ms = get(&table->start_ms);
     if (now_ms < from_ms)
         return view;
@@ -177,42 +177,42 @@ static uint64_t price_of(const struct quota_rule *rule, uint64_t parts, uint64_t
                       parts);
 }
 
-struct rate_answer quota_table_ask(struct quota_table *table, const struct quota_rule *rule,
-                                   uint64_t key, uint64_t cost, uint64_t now_ns,
-                                   bool *ret_is_hopeful)
+struct rate_decision quota_table_ask(struct quota_table *table,
+                                     const struct quota_rule *rule, uint64_t key,
+                                     uint64_t cost, uint64_t now_ns, bool *ret_is_hopeful)
 {
     struct quota_place *place = claim(table, stored(key), now_ns);
     struct view view = look(table, rule, place, now_ns);
     uint64_t room_ns = rule->rate.burst * rule->rate.interval_ns;
     uint64_t used_ns = view.due_ns > now_ns ? view.due_ns - now_ns : 0;
-    struct rate_answer answer = {.reset_ns = used_ns, .retry_ns = 1000u * NS_PER_MS};
+    struct rate_decision response = {.reset_ns = used_ns, .retry_ns = 1000u * NS_PER_MS};
 
     *ret_is_hopeful = false;
     if (place == NULL)
-        return answer;
+        return response;
     atomic_fetch_add_explicit(&place->wanted, cost, memory_order_relaxed);
     put(&place->span_ns, room_ns);
     atomic_store_explicit(&place->burst, (uint32_t)rule->rate.burst, memory_order_relaxed);
     atomic_store_explicit(&place->kind, rule->kind, memory_order_relaxed);
     if (view.parts > 0) {
         uint64_t price_ns = price_of(rule, view.parts, cost), slack_ns = price_ns / 64;
-        answer.is_admitted = used_ns + price_ns <= room_ns + slack_ns;
-        if (answer.is_admitted)
+        response.is_admitted = used_ns + price_ns <= room_ns + slack_ns;
+        if (response.is_admitted)
             used_ns += price_ns;
         else if (price_ns <= room_ns + slack_ns)
-            answer.retry_ns = used_ns + price_ns - room_ns;
-        answer.remaining =
+            response.retry_ns = used_ns + price_ns - room_ns;
+        response.remaining =
             used_ns >= room_ns ? 0 : (room_ns - used_ns) / price_of(rule, view.parts, 1);
-        answer.reset_ns = used_ns;
+        response.reset_ns = used_ns;
         *ret_is_hopeful =
-            !answer.is_admitted && (!view.is_granted || price_ns > room_ns + slack_ns);
+            !response.is_admitted && (!view.is_granted || price_ns > room_ns + slack_ns);
     } else {
         *ret_is_hopeful = true;
     }
-    if (!answer.is_admitted || (!view.is_granted && used_ns > room_ns / 2))
+    if (!response.is_admitted || (!view.is_granted && used_ns > room_ns / 2))
         enqueue(table, place, cost);
     *ret_is_hopeful &= atomic_load_explicit(&table->has_owner, memory_order_relaxed);
-    return answer;
+    return response;
 }
 
 bool quota_table_take(struct quota_table *table, const struct quota_rule *rule,
@@ -297,8 +297,9 @@ static void refill(struct quota_table *table, struct quota_place *place, uint32_
         unsigned __int128 level =
             (unsigned __int128)level_ns * old_parts + (unsigned __int128)tokens * 1000u;
         level = parts == 0 ? 0 : level / parts;
-        level_ns =
-            GW_PLANTED("quota-full-bucket") || level > span_ns ? span_ns : (uint64_t)level;
+        level_ns = GW_INJECTED_BUG("quota-full-bucket") || level > span_ns
+                       ? span_ns
+                       : (uint64_t)level;
         if (change(&place->due_ns, before_ns, now_ns + span_ns - level_ns))
             return;
     }

@@ -59,9 +59,9 @@ void quota_table_deinit(struct quota_table *table);
 
 /* Checks a request without counting it. `ret_is_hopeful`: it is rejected only because no
  * grant has arrived yet. Queues the key if it needs a grant. */
-struct rate_answer quota_table_ask(struct quota_table *table, const struct quota_rule *rule,
-                                   uint64_t key, uint64_t cost, uint64_t now_ns,
-                                   bool *ret_is_hopeful);
+struct rate_decision quota_table_ask(struct quota_table *table,
+                                     const struct quota_rule *rule, uint64_t key,
+                                     uint64_t cost, uint64_t now_ns, bool *ret_is_hopeful);
 /* False: since the check, other requests took the tokens or the grant expired. */
 bool quota_table_take(struct quota_table *table, const struct quota_rule *rule,
                       uint64_t key, uint64_t cost, uint64_t now_ns);

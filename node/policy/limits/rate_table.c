@@ -81,24 +81,24 @@ static bool has_room(const struct rate_rule *rule, uint64_t used_ns, uint64_t pr
     return used_ns <= room_ns && price_ns <= room_ns - used_ns;
 }
 
-struct rate_answer rate_table_ask(const struct rate_table *table,
-                                  const struct rate_rule *rule, uint64_t key, uint64_t cost,
-                                  uint64_t now_ns)
+struct rate_decision rate_table_ask(const struct rate_table *table,
+                                    const struct rate_rule *rule, uint64_t key,
+                                    uint64_t cost, uint64_t now_ns)
 {
     const struct rate_place *place = find(table, stored(key));
     uint64_t due_ns = place == NULL ? 0 : get(&place->due_ns);
     uint64_t room_ns = rule->burst * rule->interval_ns;
     uint64_t used_ns = due_ns > now_ns ? due_ns - now_ns : 0;
     uint64_t price_ns = cost * rule->interval_ns;
-    struct rate_answer answer = {.is_admitted = has_room(rule, used_ns, price_ns)};
+    struct rate_decision response = {.is_admitted = has_room(rule, used_ns, price_ns)};
 
-    if (answer.is_admitted)
+    if (response.is_admitted)
         used_ns += price_ns;
     else
-        answer.retry_ns = used_ns + price_ns - room_ns;
-    answer.remaining = used_ns >= room_ns ? 0 : (room_ns - used_ns) / rule->interval_ns;
-    answer.reset_ns = used_ns;
-    return answer;
+        response.retry_ns = used_ns + price_ns - room_ns;
+    response.remaining = used_ns >= room_ns ? 0 : (room_ns - used_ns) / rule->interval_ns;
+    response.reset_ns = used_ns;
+    return response;
 }
 
 bool rate_table_take(struct rate_table *table, const struct rate_rule *rule, uint64_t key,

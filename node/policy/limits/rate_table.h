@@ -38,7 +38,7 @@ struct rate_rule {
     uint64_t interval_ns, burst;
 };
 
-struct rate_answer {
+struct rate_decision {
     bool is_admitted;
     bool is_undecided;  /* refused, but not known to be over the limit */
     uint64_t remaining; /* after this request */
@@ -50,9 +50,9 @@ struct rate_answer {
 bool rate_table_init(struct rate_table *table);
 void rate_table_deinit(struct rate_table *table);
 /* Checks a request without counting it. A `cost` above the burst is always rejected. */
-struct rate_answer rate_table_ask(const struct rate_table *table,
-                                  const struct rate_rule *rule, uint64_t key, uint64_t cost,
-                                  uint64_t now_ns);
+struct rate_decision rate_table_ask(const struct rate_table *table,
+                                    const struct rate_rule *rule, uint64_t key,
+                                    uint64_t cost, uint64_t now_ns);
 /* Counts a request. False: other requests took the capacity since the check. */
 bool rate_table_take(struct rate_table *table, const struct rate_rule *rule, uint64_t key,
                      uint64_t cost, uint64_t now_ns);

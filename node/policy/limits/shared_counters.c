@@ -16,9 +16,9 @@ struct shared_counters *shared_counters_new(void)
         usage_table_init(&shared_counters->usage, USAGE_TABLE_SET_BITS) &&
         token_stock_init(&shared_counters->tokens, TOKEN_STOCK_SET_BITS,
                          shared_counters->usage.wakeup) &&
-        in_flight_table_init(&shared_counters->crowd) &&
+        in_flight_table_init(&shared_counters->in_flight) &&
         in_flight_table_init(&shared_counters->addresses) &&
-        failure_table_init(&shared_counters->strikes))
+        failure_table_init(&shared_counters->failures))
         return shared_counters;
     shared_counters_free(shared_counters);
     return NULL;
@@ -32,10 +32,10 @@ void shared_counters_free(struct shared_counters *shared_counters)
     token_stock_deinit(&shared_counters->tokens);
     usage_table_deinit(&shared_counters->usage);
     quota_table_deinit(&shared_counters->quotas);
-    in_flight_table_deinit(&shared_counters->crowd);
+    in_flight_table_deinit(&shared_counters->in_flight);
     in_flight_table_deinit(&shared_counters->addresses);
     limit_hits_deinit(&shared_counters->limit_hits);
-    failure_table_deinit(&shared_counters->strikes);
+    failure_table_deinit(&shared_counters->failures);
     shared_zone_deinit(&shared_counters->shared_zone);
     free(shared_counters);
 }

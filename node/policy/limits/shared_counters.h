@@ -20,17 +20,18 @@ struct shared_counters {
     struct token_stock tokens;      /* of strict limits */
     struct quota_table quotas;      /* the same before stored format 7 */
     _Atomic unsigned quota_waiting; /* requests that wait for a grant of those */
-    struct in_flight_table crowd;
+    struct in_flight_table in_flight;
     struct in_flight_table addresses; /* open connections by client address and Listener */
     struct limit_hits limit_hits;
     struct failure_times failure_times;
-    struct failure_table strikes;
+    struct failure_table failures;
     struct route_stats route_stats;
     struct shared_zone shared_zone; /* counters by resource name, and wake-ups */
-    _Atomic uint32_t placeless;     /* requests without a connection: endpoint_limit.h */
-    _Atomic uint64_t sockets;       /* open sockets */
-    _Atomic uint64_t buffer_bytes;  /* in use, see memory_limit.h */
-    _Atomic uint64_t window_bytes;  /* promised to HTTP/2 peers, see h2_window.h */
+    _Atomic uint32_t
+        connection_waiters;        /* requests without a connection: endpoint_limit.h */
+    _Atomic uint64_t sockets;      /* open sockets */
+    _Atomic uint64_t buffer_bytes; /* in use, see memory_limit.h */
+    _Atomic uint64_t window_bytes; /* promised to HTTP/2 peers, see h2_window.h */
     _Atomic uint64_t busy_sockets, busy_bytes; /* held by requests: worker/headroom.h */
 };
 

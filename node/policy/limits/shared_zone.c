@@ -100,7 +100,7 @@ void shared_zone_ignore(struct shared_zone *shared_zone, struct zone_waiter *wai
     pthread_mutex_unlock(&shared_zone->lock);
 }
 
-void shared_zone_call(struct shared_zone *shared_zone, const struct zone_waiter *self)
+void shared_zone_wake(struct shared_zone *shared_zone, const struct zone_waiter *self)
 {
     pthread_mutex_lock(&shared_zone->lock);
     list_each (&shared_zone->waiters, link) {

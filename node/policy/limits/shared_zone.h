@@ -38,6 +38,6 @@ void shared_zone_listen(struct shared_zone *shared_zone, struct zone_waiter *wai
 /* The waiter is not called after this returns. */
 void shared_zone_ignore(struct shared_zone *shared_zone, struct zone_waiter *waiter);
 /* Wakes all waiters except `self`. */
-void shared_zone_call(struct shared_zone *shared_zone, const struct zone_waiter *self);
+void shared_zone_wake(struct shared_zone *shared_zone, const struct zone_waiter *self);
 
 #endif

@@ -149,16 +149,18 @@ static void add_need(struct token_stock *stock, struct token_slot *slot, uint64_
 
 static uint64_t usable(const struct token_slot *slot, uint64_t now_ns)
 {
-    return now_ns < GET(slot->until_ns) || GW_PLANTED("token-no-expiry") ? GET(slot->tokens)
-                                                                         : 0;
+    return now_ns < GET(slot->until_ns) || GW_INJECTED_BUG("token-no-expiry")
+               ? GET(slot->tokens)
+               : 0;
 }
 
-struct rate_answer token_stock_ask(struct token_stock *stock, const struct token_rule *rule,
-                                   uint64_t key, uint64_t arrived_ns, uint64_t now_ns,
-                                   bool *ret_should_wait)
+struct rate_decision token_stock_ask(struct token_stock *stock,
+                                     const struct token_rule *rule, uint64_t key,
+                                     uint64_t arrived_ns, uint64_t now_ns,
+                                     bool *ret_should_wait)
 {
     const struct rate_rule *own = &rule->own.rate;
-    struct rate_answer answer = {.retry_ns = NS_IN_SECOND};
+    struct rate_decision response = {.retry_ns = NS_IN_SECOND};
     uint32_t number;
 
     while ((number = claim(stock, rule, key, now_ns)) != UINT32_MAX) {
@@ -166,29 +168,30 @@ struct rate_answer token_stock_ask(struct token_stock *stock, const struct token
         if (!has_rule(slot, rule))
             set_rule(slot, rule);
         const uint64_t tokens = usable(slot, now_ns), retry_ns = GET(slot->retry_ns);
-        answer.is_admitted = tokens >= rule->cost;
+        response.is_admitted = tokens >= rule->cost;
         const bool is_refused =
             arrived_ns <= GET(slot->refused_ns) || now_ns < GET(slot->closed_ns);
-        *ret_should_wait = !answer.is_admitted && !is_refused && !GET(stock->is_unattended);
+        *ret_should_wait =
+            !response.is_admitted && !is_refused && !GET(stock->is_unattended);
         if (*ret_should_wait)
             add_need(stock, slot, rule->cost);
-        answer.is_undecided =
-            !answer.is_admitted && !(is_refused && GET(slot->is_exhausted));
+        response.is_undecided =
+            !response.is_admitted && !(is_refused && GET(slot->is_exhausted));
         if (GET(stock->keys[number]) != stored(key))
             continue; /* freed meanwhile */
-        answer.remaining =
-            answer.is_admitted ? GET(slot->remaining) + tokens - rule->cost : 0;
-        if (answer.remaining > own->burst)
-            answer.remaining = own->burst;
-        answer.reset_ns = (own->burst - answer.remaining) * own->interval_ns;
+        response.remaining =
+            response.is_admitted ? GET(slot->remaining) + tokens - rule->cost : 0;
+        if (response.remaining > own->burst)
+            response.remaining = own->burst;
+        response.reset_ns = (own->burst - response.remaining) * own->interval_ns;
         if (!*ret_should_wait)
-            answer.retry_ns = answer.is_admitted  ? 0
-                              : retry_ns > now_ns ? retry_ns - now_ns
-                                                  : 1;
-        return answer;
+            response.retry_ns = response.is_admitted ? 0
+                                : retry_ns > now_ns  ? retry_ns - now_ns
+                                                     : 1;
+        return response;
     }
     *ret_should_wait = !GET(stock->is_unattended);
-    return (struct rate_answer){.is_undecided = true, .retry_ns = NS_IN_SECOND};
+    return (struct rate_decision){.is_undecided = true, .retry_ns = NS_IN_SECOND};
 }
 
 bool token_stock_take(struct token_stock *stock, uint64_t key, uint64_t cost,

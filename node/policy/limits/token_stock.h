@@ -57,9 +57,10 @@ void token_stock_deinit(struct token_stock *stock);
 /* Checks a request that arrived at `arrived_ns`, without counting it. With
  * `ret_should_wait` there is no result yet: tokens are requested from the owner, and the
  * request should try again when it is woken. */
-struct rate_answer token_stock_ask(struct token_stock *stock, const struct token_rule *rule,
-                                   uint64_t key, uint64_t arrived_ns, uint64_t now_ns,
-                                   bool *ret_should_wait);
+struct rate_decision token_stock_ask(struct token_stock *stock,
+                                     const struct token_rule *rule, uint64_t key,
+                                     uint64_t arrived_ns, uint64_t now_ns,
+                                     bool *ret_should_wait);
 /* False: the tokens are gone since the request asked. Taken tokens cannot be given back. */
 bool token_stock_take(struct token_stock *stock, uint64_t key, uint64_t cost,
                       uint64_t now_ns);

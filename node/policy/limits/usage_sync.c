@@ -22,7 +22,7 @@
 #define CHECKPOINT_SLACK_NS (5 * NS_IN_SECOND)
 #define DOMAIN_OF_REST      2u /* the regions without a quotaShare */
 
-struct peer {
+struct usage_peer {
     uint64_t node;
     uint64_t domains[USAGE_SCOPES];
     /* When this node's clock showed `local_ns`, the peer's showed at most `remote_ns`. */
@@ -39,7 +39,7 @@ struct peer {
 struct usage_sync {
     struct usage_sync_options options;
     uint64_t domains[USAGE_SCOPES];
-    struct peer peers[USAGE_NODES];
+    struct usage_peer peers[USAGE_NODES];
     uint32_t peer_count;
     uint64_t sequence, covered;
     uint64_t reported_ns;
@@ -91,7 +91,7 @@ void usage_sync_free(struct usage_sync *sync)
 
 /* ---- members ---- */
 
-static struct peer *peer_of(struct usage_sync *sync, uint64_t node)
+static struct usage_peer *peer_of(struct usage_sync *sync, uint64_t node)
 {
     for (uint32_t i = 0; i < sync->peer_count; i++) {
         if (sync->peers[i].node == node)
@@ -133,7 +133,7 @@ static void set_shares(struct usage_sync *sync, const struct usage_member *membe
 void usage_sync_members(struct usage_sync *sync, const struct usage_member *members,
                         uint32_t count)
 {
-    struct peer peers[USAGE_NODES];
+    struct usage_peer peers[USAGE_NODES];
     uint32_t peer_count = 0;
 
     for (uint32_t i = 0; i < count; i++) {
@@ -141,8 +141,9 @@ void usage_sync_members(struct usage_sync *sync, const struct usage_member *memb
             name_domains(&members[i], sync->domains);
             continue;
         }
-        const struct peer *known = peer_of(sync, members[i].node);
-        peers[peer_count] = known != NULL ? *known : (struct peer){.node = members[i].node};
+        const struct usage_peer *known = peer_of(sync, members[i].node);
+        peers[peer_count] =
+            known != NULL ? *known : (struct usage_peer){.node = members[i].node};
         name_domains(&members[i], peers[peer_count++].domains);
     }
     memcpy(sync->peers, peers, peer_count * sizeof *peers);
@@ -159,7 +160,7 @@ uint64_t usage_sync_domain(const struct usage_sync *sync, enum usage_scope scope
 /* ---- clocks ---- */
 
 /* The earliest time of this node's clock at which the peer's can have shown `remote_ns`. */
-static uint64_t earliest_ns(const struct peer *peer, uint64_t remote_ns)
+static uint64_t earliest_ns(const struct usage_peer *peer, uint64_t remote_ns)
 {
     if (remote_ns >= peer->remote_ns) {
         const uint64_t span_ns = remote_ns - peer->remote_ns;
@@ -169,7 +170,7 @@ static uint64_t earliest_ns(const struct peer *peer, uint64_t remote_ns)
     return span_ns >= peer->local_ns / 2 ? 0 : peer->local_ns - span_ns - span_ns / DRIFT;
 }
 
-static void read_clock(struct peer *peer, uint64_t life, uint64_t remote_ns,
+static void read_clock(struct usage_peer *peer, uint64_t life, uint64_t remote_ns,
                        uint64_t sent_ns, uint64_t now_ns)
 {
     if (peer->life != life)
@@ -208,7 +209,7 @@ static void note_delay(struct usage_sync *sync, uint64_t delay_ns, uint64_t now_
 
 /* ---- sending ---- */
 
-static void send_report(struct usage_sync *sync, struct peer *peer, uint32_t count,
+static void send_report(struct usage_sync *sync, struct usage_peer *peer, uint32_t count,
                         uint64_t now_ns)
 {
     struct buffer report;
@@ -230,7 +231,7 @@ static void send_report(struct usage_sync *sync, struct peer *peer, uint32_t cou
     buffer_deinit(&report);
 }
 
-static void report_to(struct usage_sync *sync, struct peer *peer, uint32_t count,
+static void report_to(struct usage_sync *sync, struct usage_peer *peer, uint32_t count,
                       uint64_t now_ns)
 {
     uint32_t chosen = 0;
@@ -262,7 +263,7 @@ static uint32_t collect(struct usage_sync *sync, struct usage_time time)
     return count;
 }
 
-static bool is_ping_due(const struct peer *peer, uint64_t now_ns)
+static bool is_ping_due(const struct usage_peer *peer, uint64_t now_ns)
 {
     const bool is_known = peer->samples == PING_SAMPLES || peer->is_silent;
 
@@ -294,19 +295,19 @@ uint64_t usage_sync_turn(struct usage_sync *sync, bool is_shared, struct usage_t
 }
 
 void usage_sync_answered(struct usage_sync *sync, uint64_t from, uint64_t sent_ns,
-                         size_t size, struct slice answer, uint64_t now_ns)
+                         size_t size, struct slice response, uint64_t now_ns)
 {
-    struct peer *peer = peer_of(sync, from);
+    struct usage_peer *peer = peer_of(sync, from);
     uint64_t life, remote_ns;
-    struct wire in;
+    struct unpack_reader in;
 
     if (peer == NULL)
         return;
     peer->reports_out -= peer->reports_out > 0;
     peer->bytes_out -= size < peer->bytes_out ? size : peer->bytes_out;
-    wire_init(&in, answer);
-    if (wire_open_array(&in, 2) && wire_read_u64(&in, &life) &&
-        wire_read_u64(&in, &remote_ns)) {
+    unpack_reader_init(&in, response);
+    if (unpack_open_array(&in, 2) && unpack_read_u64(&in, &life) &&
+        unpack_read_u64(&in, &remote_ns)) {
         peer->is_silent = false;
         read_clock(peer, life, remote_ns, sent_ns, now_ns);
     } else if (peer->reports_out == 0) {
@@ -316,36 +317,36 @@ void usage_sync_answered(struct usage_sync *sync, uint64_t from, uint64_t sent_n
 
 /* ---- receiving ---- */
 
-static void take_items(struct usage_sync *sync, const struct peer *peer, uint64_t sequence,
-                       uint32_t count, struct usage_time time)
+static void take_items(struct usage_sync *sync, const struct usage_peer *peer,
+                       uint64_t sequence, uint32_t count, struct usage_time time)
 {
     for (uint32_t i = 0; i < count; i++) {
         struct usage_item *item = &sync->items[i];
         if (!has_domain(sync->domains, item->domain) || item->type == USAGE_RESERVATION ||
             (item->is_durable && sequence <= peer->covered &&
-             !GW_PLANTED("usage-counted-twice")))
+             !GW_INJECTED_BUG("usage-counted-twice")))
             continue;
         item->at_ns = earliest_ns(peer, item->at_ns);
-        if (item->at_ns > time.now_ns || GW_PLANTED("usage-no-age"))
+        if (item->at_ns > time.now_ns || GW_INJECTED_BUG("usage-no-age"))
             item->at_ns = time.now_ns;
         usage_table_add(sync->options.table, item, time);
     }
 }
 
 void usage_sync_heard(struct usage_sync *sync, uint64_t from, struct slice report,
-                      struct usage_time time, struct buffer *answer)
+                      struct usage_time time, struct buffer *response)
 {
-    struct peer *peer = peer_of(sync, from);
+    struct usage_peer *peer = peer_of(sync, from);
     uint64_t life, sequence, remote_ns;
     uint32_t count;
-    struct wire in;
+    struct unpack_reader in;
 
-    pack_array(answer, 2);
-    pack_u64(answer, sync->options.life);
-    pack_u64(answer, time.now_ns);
-    wire_init(&in, slice_from(report, USAGE_REPORT_PREFIX.size));
-    if (peer == NULL || !wire_open_array(&in, 4) || !wire_read_u64(&in, &life) ||
-        !wire_read_u64(&in, &sequence) || !wire_read_u64(&in, &remote_ns) ||
+    pack_array(response, 2);
+    pack_u64(response, sync->options.life);
+    pack_u64(response, time.now_ns);
+    unpack_reader_init(&in, slice_from(report, USAGE_REPORT_PREFIX.size));
+    if (peer == NULL || !unpack_open_array(&in, 4) || !unpack_read_u64(&in, &life) ||
+        !unpack_read_u64(&in, &sequence) || !unpack_read_u64(&in, &remote_ns) ||
         !usage_items_read(&in, remote_ns, sync->items, &count))
         return;
     peer->is_silent = false;
@@ -368,7 +369,7 @@ void usage_sync_heard(struct usage_sync *sync, uint64_t from, struct slice repor
 
 void usage_sync_covered(struct usage_sync *sync, uint64_t node, uint64_t sequence)
 {
-    struct peer *peer = peer_of(sync, node);
+    struct usage_peer *peer = peer_of(sync, node);
 
     if (peer != NULL)
         peer->covered = sequence;

@@ -54,10 +54,10 @@ uint64_t usage_sync_domain(const struct usage_sync *sync, enum usage_scope scope
 uint64_t usage_sync_turn(struct usage_sync *sync, bool is_shared, struct usage_time time);
 /* Handles a peer's report, and writes the response. */
 void usage_sync_heard(struct usage_sync *sync, uint64_t from, struct slice report,
-                      struct usage_time time, struct buffer *answer);
-/* The outcome of a report of `size` bytes; `answer` is empty if it failed. */
+                      struct usage_time time, struct buffer *response);
+/* The outcome of a report of `size` bytes; `response` is empty if it failed. */
 void usage_sync_answered(struct usage_sync *sync, uint64_t from, uint64_t sent_ns,
-                         size_t size, struct slice answer, uint64_t now_ns);
+                         size_t size, struct slice response, uint64_t now_ns);
 
 /* The stored checkpoints cover the reports of `node` up to `sequence`. Call it for all
  * nodes together with usage_sync_absorb of the pages that changed. */

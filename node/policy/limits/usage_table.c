@@ -304,30 +304,31 @@ static uint64_t latest_ns(const struct bucket *bucket, struct usage_time time)
     return bucket->touched_ns > time.now_ns ? bucket->touched_ns : time.now_ns;
 }
 
-struct rate_answer usage_table_ask(const struct usage_table *table,
-                                   const struct usage_rule *rule, uint64_t key,
-                                   uint64_t cost, struct usage_time time)
+struct rate_decision usage_table_ask(const struct usage_table *table,
+                                     const struct usage_rule *rule, uint64_t key,
+                                     uint64_t cost, struct usage_time time)
 {
     const struct bucket bucket = usage_table_get(table, rule, key, time);
     const uint64_t now_ns = latest_ns(&bucket, time);
-    struct rate_answer answer = {.is_admitted = has_room(rule, &bucket, cost, now_ns)};
+    struct rate_decision response = {.is_admitted = has_room(rule, &bucket, cost, now_ns)};
 
     if (rule->quota > 0) {
-        const uint64_t used = bucket.due_ns + (answer.is_admitted ? cost : 0);
-        answer.remaining = used < rule->quota ? rule->quota - used : 0;
-        answer.reset_ns = (rule->rate.interval_ns - time.wall_ms) * NS_IN_MS;
-        answer.retry_ns = answer.is_admitted ? 0 : answer.reset_ns;
-        return answer;
+        const uint64_t used = bucket.due_ns + (response.is_admitted ? cost : 0);
+        response.remaining = used < rule->quota ? rule->quota - used : 0;
+        response.reset_ns = (rule->rate.interval_ns - time.wall_ms) * NS_IN_MS;
+        response.retry_ns = response.is_admitted ? 0 : response.reset_ns;
+        return response;
     }
     const uint64_t room_ns = bucket.burst * bucket.interval_ns;
     uint64_t level_ns = bucket_level_ns(&bucket, now_ns);
-    if (answer.is_admitted)
+    if (response.is_admitted)
         level_ns += cost * bucket.interval_ns;
     else
-        answer.retry_ns = level_ns + cost * bucket.interval_ns - room_ns;
-    answer.remaining = level_ns >= room_ns ? 0 : (room_ns - level_ns) / bucket.interval_ns;
-    answer.reset_ns = level_ns;
-    return answer;
+        response.retry_ns = level_ns + cost * bucket.interval_ns - room_ns;
+    response.remaining =
+        level_ns >= room_ns ? 0 : (room_ns - level_ns) / bucket.interval_ns;
+    response.reset_ns = level_ns;
+    return response;
 }
 
 /* A bucket that is full ignores reports of earlier requests. If every local request found
@@ -340,7 +341,8 @@ static uint64_t booking_time_ns(const struct usage_table *table,
     const uint16_t ticks =
         (uint16_t)((now_ns >> REMOTE_TICK_BITS) - GET(slot->remote_tick));
 
-    return ticks < 2 && !GW_PLANTED("usage-no-lag") ? now_ns - GET(table->lag_ns) : now_ns;
+    return ticks < 2 && !GW_INJECTED_BUG("usage-no-lag") ? now_ns - GET(table->lag_ns)
+                                                         : now_ns;
 }
 
 bool usage_table_take(struct usage_table *table, const struct usage_rule *rule,

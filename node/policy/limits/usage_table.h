@@ -79,9 +79,9 @@ struct bucket usage_table_get(const struct usage_table *table,
                               const struct usage_rule *rule, uint64_t key,
                               struct usage_time time);
 /* Checks a request without counting it. */
-struct rate_answer usage_table_ask(const struct usage_table *table,
-                                   const struct usage_rule *rule, uint64_t key,
-                                   uint64_t cost, struct usage_time time);
+struct rate_decision usage_table_ask(const struct usage_table *table,
+                                     const struct usage_rule *rule, uint64_t key,
+                                     uint64_t cost, struct usage_time time);
 /* Counts a request. False: it exceeds the limit. With `is_granted` it is counted in any
  * case, because another node admitted it. */
 bool usage_table_take(struct usage_table *table, const struct usage_rule *rule,

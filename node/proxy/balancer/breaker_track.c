@@ -38,7 +38,7 @@ static bool parse_ip(struct slice text, uint8_t ip[16], bool *ret_is_ip6)
 void breaker_track_address(const struct exchange *exchange, struct slice client_ip,
                            uint8_t ret_ip[16], bool *ret_is_ip6)
 {
-    const struct peer *peer = exchange->downstream->peer;
+    const struct client_info *peer = exchange->downstream->peer;
 
     if (client_ip.data != peer->ip_text && parse_ip(client_ip, ret_ip, ret_is_ip6))
         return;
@@ -69,14 +69,14 @@ uint64_t breaker_track_class_of(const struct exchange *exchange,
 void breaker_track_read_request(struct exchange *exchange,
                                 const struct http_message *message)
 {
-    if (!health_slot_is_calm(exchange->service->target->health_state))
+    if (!health_slot_is_unrestricted(exchange->service->target->health_state))
         exchange->request_class = breaker_track_class_of(exchange, message);
 }
 
 uint32_t breaker_track_find_trial(struct exchange *exchange)
 {
     const struct target_service *target = exchange->service->target;
-    const struct health_state_call request = breaker_track_call(exchange);
+    const struct health_request request = breaker_track_request(exchange);
 
     if (exchange->retries > 0 || exchange->is_raw || exchange->affinity.sticky_id != 0 ||
         !exchange->held_is_all || exchange->plan->retry.max == 0 ||
@@ -132,7 +132,7 @@ static void record_trials(struct exchange *exchange, enum health_state_outcome r
         : recorded == HEALTH_STATE_SERVER_ERROR ? HEALTH_STATE_GOOD
                                                 : recorded;
     const struct target_service *target = exchange->service->target;
-    uint64_t now_ms = core_now_ms(exchange->worker);
+    uint64_t now_ms = worker_now_ms(exchange->worker);
 
     if (exchange->endpoint_trial != 0)
         health_state_record_trial(target->endpoints[exchange->endpoint_index].health_state,
@@ -158,7 +158,7 @@ static void record(struct exchange *exchange, uint32_t index,
     const struct target_service *target = exchange->service->target;
     struct health_slot *endpoint = target->endpoints[index].health_state;
     const struct health_slot *route = breaker_track_route(exchange);
-    const struct health_state_call request = breaker_track_call(exchange);
+    const struct health_request request = breaker_track_request(exchange);
 
     health_state_record_with_route(exchange->worker->outcomes, endpoint, route, outcome,
                                    request.client, request.now_ms);
@@ -173,7 +173,7 @@ static void record(struct exchange *exchange, uint32_t index,
         extra_trial_note_failure(health_state, route, exchange->request_class, &request);
 }
 
-void breaker_track_answered(struct exchange *exchange, unsigned status)
+void breaker_track_responded(struct exchange *exchange, unsigned status)
 {
     const struct target_service *target = exchange->service->target;
     const enum health_state_outcome outcome =
@@ -181,7 +181,7 @@ void breaker_track_answered(struct exchange *exchange, unsigned status)
         : status >= 500 && target->ejects_on_5xx         ? HEALTH_STATE_SERVER_ERROR
                                                          : HEALTH_STATE_GOOD;
 
-    exchange->is_booked = true;
+    exchange->is_recorded = true;
     if (exchange_is_relayed_out(exchange)) /* the other gateway records it */
         return;
     record(exchange, exchange->endpoint_index, outcome);
@@ -196,11 +196,11 @@ void breaker_track_ended(struct exchange *exchange, enum outcome outcome)
     if (!exchange_is_relayed_out(exchange) &&
         is_failure(&exchange->service->target->failures, outcome))
         what = failure_of(outcome);
-    if (what != HEALTH_STATE_VOID && !exchange->is_booked)
+    if (what != HEALTH_STATE_VOID && !exchange->is_recorded)
         record(exchange, exchange->endpoint_index, what);
     if (has_trial(exchange))
         record_trials(exchange, what);
-    exchange->is_booked = exchange->is_admitted = false;
+    exchange->is_recorded = exchange->is_admitted = false;
 }
 
 void breaker_track_hedge_ended(struct exchange *exchange, uint32_t index,

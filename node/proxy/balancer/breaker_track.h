@@ -16,10 +16,10 @@ void breaker_track_address(const struct exchange *exchange, struct slice client_
                            uint8_t ret_ip[16], bool *ret_is_ip6);
 
 /* The request as the health state sees it. */
-static inline struct health_state_call breaker_track_call(const struct exchange *exchange)
+static inline struct health_request breaker_track_request(const struct exchange *exchange)
 {
-    return (struct health_state_call){exchange->client, core_now_ms(exchange->worker),
-                                      &exchange->worker->rng};
+    return (struct health_request){exchange->client, worker_now_ms(exchange->worker),
+                                   &exchange->worker->rng};
 }
 
 /* A hash that similar requests share: see latency_class(). */
@@ -29,8 +29,8 @@ uint64_t breaker_track_class_of(const struct exchange *exchange,
 /* The breaker slot of the request's route and current Service, or NULL without one. */
 static inline struct health_slot *breaker_track_route(const struct exchange *exchange)
 {
-    return exchange->is_guest
-               ? exchange->guest_route
+    return exchange->is_relayed_in
+               ? exchange->relayed_route
                : plan_route_health_state(exchange->plan, exchange->service->target);
 }
 
@@ -56,7 +56,7 @@ static inline uint32_t breaker_track_trial(struct exchange *exchange)
 }
 
 /* The response headers have arrived, or a TCP connection has been made (status 0). */
-void breaker_track_answered(struct exchange *exchange, unsigned status);
+void breaker_track_responded(struct exchange *exchange, unsigned status);
 /* The current attempt is over. */
 void breaker_track_ended(struct exchange *exchange, enum outcome outcome);
 /* A hedge at the endpoint `index` is over. */

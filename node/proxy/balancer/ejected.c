@@ -7,7 +7,7 @@
 #define EJECTED_TRIAL_MS 1000u
 #define FAILING_TRIAL_MS 2000u
 
-static bool do_all_in_use_fail(const struct balance_call *request, uint64_t now_ms)
+static bool do_all_in_use_fail(const struct balance_request *request, uint64_t now_ms)
 {
     for (uint32_t i = 0; i < request->set->member_count; i++) {
         const struct health_slot *slot = request->set->members[i].health_state;
@@ -18,7 +18,7 @@ static bool do_all_in_use_fail(const struct balance_call *request, uint64_t now_
     return true;
 }
 
-static bool is_candidate(const struct balance_call *request,
+static bool is_candidate(const struct balance_request *request,
                          const struct balance_member *member, uint64_t now_ms)
 {
     const struct endpoint_live *live = request->live[member->index];
@@ -35,7 +35,7 @@ static bool is_candidate(const struct balance_call *request,
             !suspicion_is_hung_for(live->suspicion, request->client));
 }
 
-static uint32_t pick_random(const struct balance_call *request, bool must_be_serving,
+static uint32_t pick_random(const struct balance_request *request, bool must_be_serving,
                             uint64_t now_ms)
 {
     uint32_t chosen = BALANCE_NONE, count = 0;
@@ -50,7 +50,7 @@ static uint32_t pick_random(const struct balance_call *request, bool must_be_ser
     return chosen;
 }
 
-uint32_t ejected_replace(const struct balance_call *request,
+uint32_t ejected_replace(const struct balance_request *request,
                          const struct target_service *target, uint32_t picked)
 {
     const uint64_t now_ms = request->now_us / 1000;
@@ -60,9 +60,9 @@ uint32_t ejected_replace(const struct balance_call *request,
         !do_all_in_use_fail(request, now_ms) ||
         failure_run_take_trial(failing, FAILING_TRIAL_MS, now_ms))
         return picked;
-    const uint32_t serving = pick_random(request, true, now_ms);
-    if (serving != BALANCE_NONE)
-        return serving;
+    const uint32_t worker_config = pick_random(request, true, now_ms);
+    if (worker_config != BALANCE_NONE)
+        return worker_config;
     for (uint32_t i = 0; i < request->set->member_count; i++) {
         const struct balance_member *member = &request->set->members[i];
         if (is_candidate(request, member, now_ms) &&
@@ -73,10 +73,11 @@ uint32_t ejected_replace(const struct balance_call *request,
     return picked;
 }
 
-uint32_t ejected_pick(const struct balance_call *request)
+uint32_t ejected_pick(const struct balance_request *request)
 {
     const uint64_t now_ms = request->now_us / 1000;
-    const uint32_t serving = pick_random(request, true, now_ms);
+    const uint32_t worker_config = pick_random(request, true, now_ms);
 
-    return serving != BALANCE_NONE ? serving : pick_random(request, false, now_ms);
+    return worker_config != BALANCE_NONE ? worker_config
+                                         : pick_random(request, false, now_ms);
 }

@@ -9,10 +9,10 @@
 #include "node/runtime_config/runtime_config.h"
 
 /* Returns the index of the endpoint to use instead of `picked`, or `picked` itself. */
-uint32_t ejected_replace(const struct balance_call *call,
+uint32_t ejected_replace(const struct balance_request *request,
                          const struct target_service *target, uint32_t picked);
 /* For a retry that has failed at every endpoint in use: an untried ejected endpoint that
  * neither refuses connections nor hangs, or BALANCE_NONE. */
-uint32_t ejected_pick(const struct balance_call *call);
+uint32_t ejected_pick(const struct balance_request *request);
 
 #endif

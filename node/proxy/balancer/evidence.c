@@ -17,7 +17,7 @@ static uint64_t later_of(uint64_t a_ms, uint64_t b_ms)
 
 static uint64_t age_ms(const struct worker *worker, uint64_t since_ms)
 {
-    return later_of(core_now_ms(worker), since_ms) - since_ms;
+    return later_of(worker_now_ms(worker), since_ms) - since_ms;
 }
 
 static bool was_paused(const struct worker *worker, uint64_t began_ms)
@@ -33,7 +33,8 @@ bool evidence_is_deadline_short(const struct exchange *exchange, uint64_t began_
 
     return due_ms != UINT64_MAX &&
            (exchange->has_client_deadline || due_ms == exchange->grpc_due_ms ||
-            (!exchange->is_guest && due_ms < began_ms + exchange->plan->timeout_ms / 2));
+            (!exchange->is_relayed_in &&
+             due_ms < began_ms + exchange->plan->timeout_ms / 2));
 }
 
 /* The upstream knows the deadline (deadline_header.h), and may give up shortly before it.
@@ -98,7 +99,7 @@ enum outcome evidence_failure(const struct worker *worker,
         return OUTCOME_CANCELLED;
     if (outcome == OUTCOME_RESET &&
         (attempt->is_unprocessed ||
-         (attempt->was_reused && upstream != NULL && !upstream->has_answered)))
+         (attempt->was_reused && upstream != NULL && !upstream->has_responded)))
         return OUTCOME_CANCELLED;
     /* It waited for an HTTP/2 stream. */
     if (outcome == OUTCOME_TIMEOUT && upstream != NULL && upstream->is_connected &&
@@ -120,7 +121,7 @@ enum outcome evidence_hedge_outcome(const struct exchange *exchange,
  * the upstream had at least half of that time. */
 static bool is_timeout_evidence(const struct exchange *exchange)
 {
-    const uint64_t now_ms = core_now_ms(exchange->worker);
+    const uint64_t now_ms = worker_now_ms(exchange->worker);
     const bool is_total = exchange->total_due_ms <= now_ms;
     const uint64_t limit_ms =
         is_total ? exchange->plan->timeout_ms : exchange->plan->retry.per_try_ms;
@@ -132,7 +133,7 @@ static bool is_timeout_evidence(const struct exchange *exchange)
                              age_ms(exchange->worker, exchange->active_ms) >= limit_ms / 2);
     if (exchange->phase == PHASE_SENT && waits_for_body(exchange))
         return false;
-    if (is_total && exchange->is_guest) /* the route's timeout is not known here */
+    if (is_total && exchange->is_relayed_in) /* the route's timeout is not known here */
         return !is_upload_slow(exchange);
     return (!is_total && exchange->try_due_ms > now_ms) ||
            evidence_waited_ms(exchange) >= limit_ms / 2;

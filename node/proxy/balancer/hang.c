@@ -25,14 +25,15 @@ static uint64_t later_of(uint64_t a_ms, uint64_t b_ms)
 /* The Service's shared state has one address for all workers, which saves a hash. */
 static uint64_t class_key(const struct exchange *exchange)
 {
-    return latency_key(exchange->hang.class, (uintptr_t)exchange->service->live->gate.node);
+    return latency_key(exchange->hang.class,
+                       (uintptr_t)exchange->service->live->bulkhead.node);
 }
 
 /* Stands for all classes of the route that are too rare to be known. */
 static uint64_t route_key(const struct exchange *exchange)
 {
     return latency_key(hash_stable(exchange->plan->route),
-                       (uintptr_t)exchange->service->live->gate.node);
+                       (uintptr_t)exchange->service->live->bulkhead.node);
 }
 
 /* 0: nothing is known. */
@@ -72,7 +73,7 @@ static uint64_t part_of(const struct exchange *exchange, enum scope scope)
 static struct suspicion *find_in(const struct exchange *exchange, enum scope scope,
                                  struct suspicion *endpoint)
 {
-    const uint64_t now_ms = core_now_ms(exchange->worker);
+    const uint64_t now_ms = worker_now_ms(exchange->worker);
 
     if (scope == SCOPE_ENDPOINT)
         return endpoint;
@@ -95,7 +96,7 @@ struct suspicion *hang_suspicion(const struct exchange *exchange,
 {
     struct suspicion *strongest = endpoint;
 
-    if (!suspicion_has_parts(endpoint, core_now_ms(exchange->worker)))
+    if (!suspicion_has_parts(endpoint, worker_now_ms(exchange->worker)))
         return endpoint;
     for (enum scope scope = SCOPE_ROUTE; scope < SCOPE_COUNT; scope++) {
         struct suspicion *part = find_in(exchange, scope, endpoint);
@@ -113,7 +114,7 @@ struct suspicion *hang_suspicion(const struct exchange *exchange,
 static bool note_partial_response(const struct exchange *exchange)
 {
     const struct worker_config_service *service = exchange->service;
-    const uint64_t now_ms = core_now_ms(exchange->worker);
+    const uint64_t now_ms = worker_now_ms(exchange->worker);
     bool was_hung = false;
 
     for (enum scope scope = SCOPE_ROUTE; scope < SCOPE_COUNT; scope++) {
@@ -138,7 +139,7 @@ static bool note_partial_response(const struct exchange *exchange)
 void hang_note_response(const struct worker_config_service *service, uint32_t index)
 {
     const struct endpoint *endpoint = service->endpoints[index];
-    const uint64_t now_ms = core_now_ms(endpoint->worker);
+    const uint64_t now_ms = worker_now_ms(endpoint->worker);
 
     if (suspicion_responded(endpoint->live.suspicion, now_ms) < HANG_SUSPECTED)
         return;
@@ -154,7 +155,7 @@ void hang_read_response(struct exchange *exchange, unsigned status)
     const uint64_t took_ms = exchange->took_us / 1000;
     struct worker *worker = exchange->worker;
     struct suspicion *suspicion = exchange->endpoint->live.suspicion;
-    const bool was_part_hung = suspicion_has_parts(suspicion, core_now_ms(worker)) &&
+    const bool was_part_hung = suspicion_has_parts(suspicion, worker_now_ms(worker)) &&
                                note_partial_response(exchange);
 
     /* The time that a request spent in a hang is not usual. */
@@ -284,7 +285,7 @@ bool hang_resend_won(struct exchange *exchange, uint64_t took_ms)
         struct suspicion *suspicion =
             find_in(exchange, scope, exchange->endpoint->live.suspicion);
         if (suspicion != NULL &&
-            suspicion_confirm(suspicion, core_now_ms(exchange->worker)))
+            suspicion_confirm(suspicion, worker_now_ms(exchange->worker)))
             is_confirmed = true;
     }
     return is_confirmed;

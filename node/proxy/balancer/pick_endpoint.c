@@ -21,13 +21,13 @@ bool pick_endpoint_enter(const struct worker *worker,
                                service->target->endpoint_in_flight);
 }
 
-static struct balance_call request_of(struct worker *worker,
-                                      const struct worker_config_service *service,
-                                      uint64_t now_us)
+static struct balance_request request_of(struct worker *worker,
+                                         const struct worker_config_service *service,
+                                         uint64_t now_us)
 {
     const struct target_service *target = service->target;
 
-    return (struct balance_call){
+    return (struct balance_request){
         .set = &target->balance_set,
         .method = (enum balance)target->balance,
         .live = service->lives,
@@ -53,9 +53,10 @@ static struct suspicion *suspicion_for(const void *exchange, struct suspicion *e
     return hang_suspicion(exchange, endpoint);
 }
 
-static struct balance_call request_for(const struct exchange *exchange, uint64_t now_us)
+static struct balance_request request_for(const struct exchange *exchange, uint64_t now_us)
 {
-    struct balance_call request = request_of(exchange->worker, exchange->service, now_us);
+    struct balance_request request =
+        request_of(exchange->worker, exchange->service, now_us);
 
     request.tried = exchange->tried;
     request.tried_count = exchange->tried_count;
@@ -68,12 +69,13 @@ static struct balance_call request_for(const struct exchange *exchange, uint64_t
 }
 
 bool pick_endpoint_has_connection(const struct worker_config_service *service,
-                                  uint32_t index, const struct peer *peer)
+                                  uint32_t index, const struct client_info *peer)
 {
     const struct endpoint *endpoint = service->endpoints[index];
 
     return endpoint->connection_limit == 0 || upstream_conn_has_idle(endpoint, peer) ||
-           endpoint_limit_has_room(endpoint) || upstream_h2_has_room(endpoint, peer) ||
+           endpoint_limit_has_capacity(endpoint) ||
+           upstream_h2_has_capacity(endpoint, peer) ||
            upstream_h2_has_pinned(endpoint, peer);
 }
 
@@ -95,7 +97,7 @@ static void record(const struct worker_config_service *service, uint32_t index,
         reconnect_note_failure(endpoint);
         break;
     case OUTCOME_RESET:
-        suspicion_reset(endpoint->live.suspicion, core_now_ms(endpoint->worker));
+        suspicion_reset(endpoint->live.suspicion, worker_now_ms(endpoint->worker));
         break;
     default:
         break;
@@ -118,7 +120,7 @@ static uint64_t final_grpc_status(const struct exchange *exchange)
 {
     uint64_t status;
 
-    return exchange->is_grpc && slice_parse_u64(trailers_value(exchange->answer_trailers,
+    return exchange->is_grpc && slice_parse_u64(trailers_value(exchange->response_trailers,
                                                                SLICE("grpc-status")),
                                                 &status)
                ? status
@@ -195,8 +197,8 @@ bool pick_endpoint_is_left(const struct exchange *exchange)
     if (exchange_is_relayed_out(exchange))
         return pick_gateway(exchange, exchange->relay_out_for->target,
                             exchange->attempt_us) != BALANCE_NONE;
-    struct balance_call request =
-        request_for(exchange, core_now_ms(exchange->worker) * 1000);
+    struct balance_request request =
+        request_for(exchange, worker_now_ms(exchange->worker) * 1000);
     request.avoid = BALANCE_AVOID_REFUSING;
     return balance_has_candidate(&request);
 }
@@ -220,8 +222,8 @@ bool pick_endpoint_has_last_resort(const struct exchange *exchange)
 {
     if (exchange_is_relayed_out(exchange) || exchange->tried_count == BALANCE_TRIED_MAX)
         return false;
-    struct balance_call request =
-        request_for(exchange, core_now_ms(exchange->worker) * 1000);
+    struct balance_request request =
+        request_for(exchange, worker_now_ms(exchange->worker) * 1000);
     request.avoid = BALANCE_AVOID_NOTHING;
     request.takes_down = may_try_down(exchange->service->target);
     request.spares_held = true;
@@ -233,8 +235,8 @@ bool pick_endpoint_has_ejected(const struct exchange *exchange)
     if (exchange_is_relayed_out(exchange) || exchange->tried_count == BALANCE_TRIED_MAX ||
         !may_try_down(exchange->service->target))
         return false;
-    const struct balance_call request =
-        request_for(exchange, core_now_ms(exchange->worker) * 1000);
+    const struct balance_request request =
+        request_for(exchange, worker_now_ms(exchange->worker) * 1000);
     return ejected_pick(&request) != BALANCE_NONE;
 }
 
@@ -255,12 +257,12 @@ bool pick_endpoint_has_stable_endpoint(const struct worker_config_service *servi
 }
 
 /* Picks an endpoint that is up and not suspected, except as panic mode requires. */
-static uint32_t pick_healthy(const struct balance_call *request,
+static uint32_t pick_healthy(const struct balance_request *request,
                              const struct target_service *target)
 {
     if (!health_slot_is_panic(target->health_state))
         return balance_pick(request);
-    struct balance_call panic = *request;
+    struct balance_request panic = *request;
     if (target->panic == PANIC_SPILL) {
         panic.only_remote = true;
         const uint32_t index = balance_pick(&panic);
@@ -273,7 +275,7 @@ static uint32_t pick_healthy(const struct balance_call *request,
 }
 
 /* No healthy endpoint is left: tries the others, the most promising first. */
-static uint32_t pick_last_resort(struct balance_call request,
+static uint32_t pick_last_resort(struct balance_request request,
                                  const struct target_service *target, bool has_failed)
 {
     const bool is_panic =
@@ -296,7 +298,7 @@ static uint32_t pick_last_resort(struct balance_call request,
     return BALANCE_NONE;
 }
 
-static uint32_t pick(const struct balance_call *request,
+static uint32_t pick(const struct balance_request *request,
                      const struct target_service *target, bool has_failed)
 {
     const uint32_t index = pick_healthy(request, target);
@@ -332,14 +334,14 @@ uint32_t pick_endpoint_for_attempt(struct exchange *exchange, uint64_t now_us)
 
     if (exchange_is_relayed_out(exchange))
         return pick_gateway(exchange, exchange->relay_out_for->target, now_us);
-    struct balance_call request = request_for(exchange, now_us);
+    struct balance_request request = request_for(exchange, now_us);
     request.is_safe_trial = is_safe_trial;
     if (exchange->affinity.sticky_id != 0)
         request.sticky = 1 + balance_set_find(request.set, exchange->affinity.sticky_id);
     uint32_t index = auth_pin_endpoint(exchange, service);
     if (index != BALANCE_NONE)
         request.sticky = 1 + balance_set_find(request.set, target->endpoints[index].id);
-    else if (!health_slot_is_calm(target->health_state) &&
+    else if (!health_slot_is_unrestricted(target->health_state) &&
              (index = breaker_track_trial(exchange)) != BALANCE_NONE)
         return index;
     index = pick_healthy(&request, target);
@@ -371,7 +373,7 @@ uint32_t pick_endpoint_for_attempt(struct exchange *exchange, uint64_t now_us)
 }
 
 static uint32_t pick_for_hedge(struct exchange *exchange,
-                               const struct balance_call *request)
+                               const struct balance_request *request)
 {
     const uint32_t index = pick_healthy(request, exchange->service->target);
 
@@ -383,14 +385,14 @@ static uint32_t pick_for_hedge(struct exchange *exchange,
 
 uint32_t pick_endpoint_for_hedge(struct exchange *exchange, uint64_t now_us)
 {
-    const struct balance_call request = request_for(exchange, now_us);
+    const struct balance_request request = request_for(exchange, now_us);
 
     return pick_for_hedge(exchange, &request);
 }
 
 uint32_t pick_endpoint_for_resend(struct exchange *exchange, uint64_t now_us)
 {
-    struct balance_call request = request_for(exchange, now_us);
+    struct balance_request request = request_for(exchange, now_us);
 
     request.avoid = BALANCE_AVOID_OVERDUE;
     return pick_for_hedge(exchange, &request);
@@ -402,7 +404,7 @@ uint32_t pick_endpoint_for_subrequest(struct worker *worker,
                                       const uint32_t *tried, uint32_t tried_count,
                                       uint64_t now_us)
 {
-    struct balance_call request = request_of(worker, service, now_us);
+    struct balance_request request = request_of(worker, service, now_us);
 
     request.tried = tried;
     request.tried_count = tried_count;

@@ -7,7 +7,7 @@
 
 /* Whether the endpoint has a connection that can serve the peer, or may open one. */
 bool pick_endpoint_has_connection(const struct worker_config_service *service,
-                                  uint32_t index, const struct peer *peer);
+                                  uint32_t index, const struct client_info *peer);
 /* Counts a request as in flight at the chosen endpoint. Returns false if another worker
  * has just taken its last slot. */
 bool pick_endpoint_enter(const struct worker *worker,

@@ -39,9 +39,9 @@ static bool is_healthy_in(const struct exchange *exchange,
 uint32_t pick_gateway(const struct exchange *exchange, const struct target_service *service,
                       uint64_t now_us)
 {
-    const struct worker_config_service *relay = &exchange->serving->relay;
+    const struct worker_config_service *relay = &exchange->worker_config->relay;
     const struct runtime_config_relay *relay_config =
-        runtime_config_relay(exchange->serving->runtime);
+        runtime_config_relay(exchange->worker_config->runtime);
     const uint32_t pinned = auth_pin_endpoint(exchange, relay);
     uint32_t best = BALANCE_NONE;
     double least = 0;
@@ -50,7 +50,7 @@ uint32_t pick_gateway(const struct exchange *exchange, const struct target_servi
         unsigned region = relay_config->regions[i];
         uint32_t spare = health_slot_share(relay->target->endpoints[i].health_state);
         if (was_tried(exchange, i) || spare == 0 ||
-            (exchange->is_surplus && spare < PICK_GATEWAY_SURPLUS_ROOM) ||
+            (exchange->is_surplus && spare < PICK_GATEWAY_SURPLUS_SPARE) ||
             (region != RELAY_HERE && service->is_strictly_local) ||
             (region == RELAY_HERE ? !exchange->is_surplus
                                   : !is_healthy_in(exchange, service, region)))
@@ -68,10 +68,10 @@ uint32_t pick_gateway(const struct exchange *exchange, const struct target_servi
     return best;
 }
 
-bool pick_gateway_is_well_elsewhere(const struct exchange *exchange)
+bool pick_gateway_is_healthy_elsewhere(const struct exchange *exchange)
 {
     const struct runtime_config_relay *relay_config =
-        runtime_config_relay(exchange->serving->runtime);
+        runtime_config_relay(exchange->worker_config->runtime);
 
     if (exchange->service->target->is_strictly_local)
         return false;

@@ -6,12 +6,12 @@
 #include "node/proxy/exchange/exchange.h"
 
 /* A gateway takes requests that this node would shed only while it is at most half busy. */
-#define PICK_GATEWAY_SURPLUS_ROOM (HEALTH_STATE_ALL / 2)
+#define PICK_GATEWAY_SURPLUS_SPARE (HEALTH_STATE_ALL / 2)
 
 /* The index of an untried gateway that can reach `service`, or BALANCE_NONE. */
 uint32_t pick_gateway(const struct exchange *exchange, const struct target_service *service,
                       uint64_t now_us);
 /* Whether the request's Service and route are healthy in another region that it may use. */
-bool pick_gateway_is_well_elsewhere(const struct exchange *exchange);
+bool pick_gateway_is_healthy_elsewhere(const struct exchange *exchange);
 
 #endif

@@ -11,7 +11,7 @@
 
 #define PEER_IP_SIZE 48
 
-struct peer {
+struct client_info {
     struct worker_listener *listener; /* borrowed */
     struct conn *conn;                /* borrowed */
     struct client_cert *client_cert;  /* NULL: it has sent none */
@@ -33,24 +33,24 @@ struct peer {
     struct client_cert *unused_client_cert;
 };
 
-static inline struct slice peer_ip(const struct peer *peer)
+static inline struct slice client_info_ip(const struct client_info *peer)
 {
     return slice_of(peer->ip_text, peer->ip_text_size);
 }
 
-static inline bool peer_is_secure(const struct peer *peer)
+static inline bool client_info_is_secure(const struct client_info *peer)
 {
     return conn_is_secure(peer->conn);
 }
 
 /* ${cert.subject}; empty without a certificate. */
-static inline struct slice peer_subject(const struct peer *peer)
+static inline struct slice client_info_subject(const struct client_info *peer)
 {
     return peer->client_cert == NULL ? (struct slice){NULL, 0} : peer->client_cert->subject;
 }
 
 /* Whether it is another gateway of the cluster, which relays requests to this one. */
-static inline bool peer_is_relay(const struct peer *peer)
+static inline bool client_info_is_relay(const struct client_info *peer)
 {
     return peer->listener->config->is_relay;
 }

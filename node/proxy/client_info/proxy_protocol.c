@@ -20,7 +20,7 @@ static bool plain_ip(const uint8_t *ip, bool is_ip6, uint8_t ret_ip[16])
     return is_ip6;
 }
 
-static void set_ip(struct peer *peer, const uint8_t *ip, bool is_ip6)
+static void set_ip(struct client_info *peer, const uint8_t *ip, bool is_ip6)
 {
     peer->is_ip6 = plain_ip(ip, is_ip6, peer->ip);
     const char *text = inet_ntop(peer->is_ip6 ? AF_INET6 : AF_INET, peer->ip, peer->ip_text,
@@ -28,7 +28,7 @@ static void set_ip(struct peer *peer, const uint8_t *ip, bool is_ip6)
     peer->ip_text_size = text == NULL ? 0 : (uint8_t)strlen(text);
 }
 
-void proxy_protocol_peer(struct peer *peer, int fd)
+void proxy_protocol_peer(struct client_info *peer, int fd)
 {
     struct address address;
     if (!address_of_peer(fd, &address))
@@ -40,15 +40,15 @@ void proxy_protocol_peer(struct peer *peer, int fd)
     peer->port = address_port(&address);
 }
 
-bool proxy_protocol_is_due(const struct peer *peer)
+bool proxy_protocol_is_due(const struct client_info *peer)
 {
     const struct runtime_config_listener *config = peer->listener->config;
     return config->proxy_versions != 0 &&
            cidr_set_has(config->trusted_proxies, peer->ip, peer->is_ip6);
 }
 
-enum proxy_protocol_result proxy_protocol_take(struct worker *worker, struct peer *peer,
-                                               struct slice *data)
+enum proxy_protocol_result proxy_protocol_read(struct worker *worker,
+                                               struct client_info *peer, struct slice *data)
 {
     struct worker_listener *listener = peer->listener;
     struct proxy_header header;
@@ -73,7 +73,7 @@ enum proxy_protocol_result proxy_protocol_take(struct worker *worker, struct pee
     return PROXY_PROTOCOL_BAD;
 }
 
-bool proxy_protocol_find_target(const struct peer *peer, struct proxy_header *header,
+bool proxy_protocol_find_target(const struct client_info *peer, struct proxy_header *header,
                                 bool *ret_is_ip6)
 {
     struct address address;
@@ -93,12 +93,12 @@ bool proxy_protocol_find_target(const struct peer *peer, struct proxy_header *he
     return true;
 }
 
-void proxy_protocol_copy_peer(const struct peer *peer, struct peer *ret_copy)
+void proxy_protocol_copy_peer(const struct client_info *peer, struct client_info *ret_copy)
 {
     struct proxy_header header = {.size = 0};
 
-    *ret_copy =
-        (struct peer){.is_ip6 = peer->is_ip6, .port = peer->port, .has_target = true};
+    *ret_copy = (struct client_info){
+        .is_ip6 = peer->is_ip6, .port = peer->port, .has_target = true};
     list_init(&ret_copy->kept);
     if (!proxy_protocol_find_target(peer, &header, &ret_copy->target_is_ip6))
         return;
@@ -117,9 +117,10 @@ static void widen(uint8_t ip[16])
     ip[10] = ip[11] = 0xff;
 }
 
-bool proxy_protocol_give(struct conn *conn, unsigned version, const struct peer *peer)
+bool proxy_protocol_write(struct conn *conn, unsigned version,
+                          const struct client_info *peer)
 {
-    static const struct peer none = {0};
+    static const struct client_info none = {0};
 
     if (peer == NULL) /* the gateway's own connection: LOCAL or UNKNOWN */
         peer = &none;

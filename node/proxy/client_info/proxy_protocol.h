@@ -10,21 +10,22 @@
 enum proxy_protocol_result { PROXY_PROTOCOL_MORE, PROXY_PROTOCOL_DONE, PROXY_PROTOCOL_BAD };
 
 /* Sets the peer's address and port from its socket. */
-void proxy_protocol_peer(struct peer *peer, int fd);
+void proxy_protocol_peer(struct client_info *peer, int fd);
 /* Whether a header must come first. It is never parsed from an untrusted peer. */
-bool proxy_protocol_is_due(const struct peer *peer);
+bool proxy_protocol_is_due(const struct client_info *peer);
 /* Consumes the header from *data and sets the peer's address from it. BAD is counted. */
-enum proxy_protocol_result proxy_protocol_take(struct worker *worker, struct peer *peer,
-                                               struct slice *data);
+enum proxy_protocol_result
+proxy_protocol_read(struct worker *worker, struct client_info *peer, struct slice *data);
 /* Fills the header's target with the address and port that the client connected to. */
-bool proxy_protocol_find_target(const struct peer *peer, struct proxy_header *header,
+bool proxy_protocol_find_target(const struct client_info *peer, struct proxy_header *header,
                                 bool *ret_is_ip6);
 /* Queues a header as the first bytes of an upstream connection, before it connects.
- * `version`: enum proxy_header_versions. `peer` is NULL for a connection without a client.
- * Returns false if out of memory. */
-bool proxy_protocol_give(struct conn *conn, unsigned version, const struct peer *peer);
-/* Copies what proxy_protocol_give() needs, for use after the client's connection has
+ * `version`: enum proxy_header_versions. `client_info` is NULL for a connection without a
+ * client. Returns false if out of memory. */
+bool proxy_protocol_write(struct conn *conn, unsigned version,
+                          const struct client_info *peer);
+/* Copies what proxy_protocol_write() needs, for use after the client's connection has
  * closed. */
-void proxy_protocol_copy_peer(const struct peer *peer, struct peer *ret_copy);
+void proxy_protocol_copy_peer(const struct client_info *peer, struct client_info *ret_copy);
 
 #endif

@@ -28,7 +28,7 @@ static void acceptor_free_if_done(struct acceptor *acceptor)
         return;
     deadline_stop(&acceptor->drained);
     list_remove(&acceptor->link);
-    worker_config_unpin(acceptor->listener.serving);
+    worker_config_unpin(acceptor->listener.worker_config);
     shared_zone_unref(&acceptor->listener.worker->shared_counters->shared_zone,
                       acceptor->node_connections);
     free(acceptor);
@@ -93,7 +93,7 @@ static struct acceptor *acceptor_new(struct worker *worker, const char *name,
                                                   SLICE("http/1.1"));
     acceptor->active_h2 =
         worker_metrics_connections(&worker->counts, slice_from_string(name), SLICE("h2"));
-    acceptor->listener.serving = worker_config_pin(worker->serving);
+    acceptor->listener.worker_config = worker_config_pin(worker->worker_config);
     acceptor->listener.config = config;
     list_append(&worker->acceptors, &acceptor->link);
     return acceptor;
@@ -172,7 +172,7 @@ static void retire(struct acceptor *acceptor)
 {
     struct worker *worker = acceptor->listener.worker;
     deadline_set(&acceptor->drained,
-                 core_now_ms(worker) + acceptor->listener.config->drain_ms);
+                 worker_now_ms(worker) + acceptor->listener.config->drain_ms);
     acceptor_close(acceptor);
     list_each (&worker->clients, link) {
         struct client *client = container_of(link, struct client, link);
@@ -195,7 +195,7 @@ static struct acceptor *acceptor_named(struct worker *worker, const char *name)
 static void update(struct worker *worker, const struct worker_socket *sockets, size_t count)
 {
     const struct runtime_config_listener *config = runtime_config_listener_named(
-        worker->serving->runtime, slice_from_string(sockets[0].listener));
+        worker->worker_config->runtime, slice_from_string(sockets[0].listener));
     struct acceptor *acceptor = acceptor_named(worker, sockets[0].listener);
     bool is_refused = config == NULL || worker->is_stopping ||
                       worker->drain.phase >= DRAIN_CLOSED ||
@@ -238,7 +238,7 @@ static void update(struct worker *worker, const struct worker_socket *sockets, s
 void acceptor_update_all(struct worker *worker, const struct worker_socket *sockets,
                          size_t count)
 {
-    struct runtime_config *runtime = worker->serving->runtime;
+    struct runtime_config *runtime = worker->worker_config->runtime;
     list_each (&worker->acceptors, link) {
         struct acceptor *acceptor = container_of(link, struct acceptor, link);
         if (acceptor->listener.is_closing)
@@ -249,8 +249,8 @@ void acceptor_update_all(struct worker *worker, const struct worker_socket *sock
             retire(acceptor);
             continue;
         }
-        struct worker_config *before = acceptor->listener.serving;
-        acceptor->listener.serving = worker_config_pin(worker->serving);
+        struct worker_config *before = acceptor->listener.worker_config;
+        acceptor->listener.worker_config = worker_config_pin(worker->worker_config);
         acceptor->listener.config = config;
         worker_config_unpin(before);
     }
@@ -268,7 +268,9 @@ void acceptor_update_all(struct worker *worker, const struct worker_socket *sock
 void acceptor_relay(struct worker *worker, int fd)
 {
     const struct runtime_config_relay *relay =
-        worker->serving == NULL ? NULL : runtime_config_relay(worker->serving->runtime);
+        worker->worker_config == NULL
+            ? NULL
+            : runtime_config_relay(worker->worker_config->runtime);
     struct acceptor *acceptor =
         relay == NULL || worker->is_stopping || worker->drain.phase >= DRAIN_CLOSED
             ? NULL

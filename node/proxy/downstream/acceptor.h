@@ -23,12 +23,12 @@ struct acceptor {
     struct metric_cell *active, *active_h2;
     struct metric_cell *handshakes[WORKER_METRICS_HANDSHAKES]; /* NULL before the first */
     struct metric_cell
-        *limited[CONN_LIMIT_LIMIT_COUNT]; /* NULL before the first (conn_limit.c) */
+        *limited[CONN_LIMIT_KIND_COUNT]; /* NULL before the first (conn_limit.c) */
     struct metric_cell *hellos_refused[HELLO_REFUSAL_COUNT]; /* the same */
     struct deadline drained; /* set once its Listener is gone */
 };
 
-static inline struct acceptor *acceptor_of(const struct peer *peer)
+static inline struct acceptor *acceptor_of(const struct client_info *peer)
 {
     return container_of(peer->listener, struct acceptor, listener);
 }

@@ -67,7 +67,7 @@ static void forget(struct client *client)
     h2_session_close(client->session);
     if (client->downstream.exchange != NULL)
         exchange_client_gone(client->downstream.exchange);
-    upstream_conn_part(&client->peer);
+    upstream_conn_close_for_peer(&client->peer);
     deadline_stop(&client->deadline);
     revocation_forget(&client->downstream.worker->revocation, &client->link);
     list_remove(&client->link);
@@ -123,7 +123,7 @@ static enum conn_result send_response(struct downstream *downstream,
         reason_shuts_out((enum reason)downstream->exchange->reason))
         client->conn.is_suspect = !header_rewrite_is_trusted(downstream);
     if (client->half_close == HALF_CLOSE_TIMED && count > 0)
-        client->half_close = HALF_CLOSE_ANSWERED;
+        client->half_close = HALF_CLOSE_RESPONDED;
     if (count == 0) /* the end of a body with a Content-Length */
         return downstream->type->is_writing(downstream) ? CONN_QUEUED : CONN_SENT;
     if (send_vec_is_whole(send_vec) && downstream->exchange != NULL &&
@@ -225,7 +225,8 @@ static bool parse(struct client *client, struct slice *data)
         client->conn.is_suspect |= client->state == CLIENT_HEAD; /* a slow sender */
         if (client->state != CLIENT_HEAD) {
             client->state = CLIENT_HEAD;
-            deadline_set(&client->deadline, core_after(worker, config->header_timeout_ms));
+            deadline_set(&client->deadline,
+                         worker_deadline_after(worker, config->header_timeout_ms));
         }
         return false;
     }
@@ -236,7 +237,7 @@ static bool parse(struct client *client, struct slice *data)
     if (result != H1_DONE) {
         *data = (struct slice){NULL, 0};
         local_reply_malformed(&client->downstream, (unsigned)h1_result_http_status(result),
-                              reason_from_word(h1_result_reason(result)));
+                              reason_from_name(h1_result_reason(result)));
         return false;
     }
     struct block *state = client->head_reader.state;
@@ -252,7 +253,7 @@ static bool parse(struct client *client, struct slice *data)
     exchange_begin(&client->downstream, message, &rest);
     block_give(&worker->blocks, state);
     client_time_watch_body(client);
-    client->conn.will_answer =
+    client->conn.will_respond =
         client->downstream.exchange != NULL && client->downstream.exchange->body_done;
     *data = rest;
     return true;
@@ -398,7 +399,7 @@ static const struct downstream_type downstream_type = {
 static bool needs_no_more(const struct exchange *exchange)
 {
     return exchange->body_done || exchange->is_raw || exchange->phase == PHASE_FLUSH ||
-           (exchange->answer_started && exchange->status >= 300);
+           (exchange->response_started && exchange->status >= 300);
 }
 
 static void on_end(struct client *client, int error)
@@ -576,7 +577,7 @@ static void read_proxy_header(struct client *client, struct slice data)
         }
         data = block_slice(client->carry);
     }
-    switch (proxy_protocol_take(worker, &client->peer, &data)) {
+    switch (proxy_protocol_read(worker, &client->peer, &data)) {
     case PROXY_PROTOCOL_MORE:
         keep(client, data);
         return;
@@ -598,7 +599,7 @@ static void on_read(struct conn *conn, struct slice data, int error)
     struct client *client = client_of_conn(conn);
     if (error != 0)
         on_end(client, error);
-    else if (client->state == CLIENT_PREFACE)
+    else if (client->state == CLIENT_PROXY_HEADER)
         read_proxy_header(client, data);
     else
         take(client, data);
@@ -632,8 +633,9 @@ static void on_secured(struct conn *conn, int error)
         client_close(client);
         return;
     }
-    deadline_set(&client->deadline,
-                 core_after(worker, acceptor->listener.config->header_timeout_ms));
+    deadline_set(
+        &client->deadline,
+        worker_deadline_after(worker, acceptor->listener.config->header_timeout_ms));
     if (begins_http(client) && slice_equal(conn_tls_protocol(conn), SLICE("h2")) &&
         !h2_session_open(client))
         client_close(client);
@@ -656,7 +658,7 @@ void client_open(struct acceptor *acceptor, int fd)
         close(fd);
         return;
     }
-    struct conn_limit_place *place;
+    struct conn_limit_slot *place;
     if (!conn_limit_admits(acceptor, fd, &place))
         return;
     struct client *client = worker->free_clients;
@@ -683,16 +685,18 @@ void client_open(struct acceptor *acceptor, int fd)
     acceptor_count(acceptor);
     list_append(&worker->clients, &client->link);
     proxy_protocol_peer(&client->peer, fd);
-    client->state = proxy_protocol_is_due(&client->peer) ? CLIENT_PREFACE : CLIENT_IDLE;
+    client->state =
+        proxy_protocol_is_due(&client->peer) ? CLIENT_PROXY_HEADER : CLIENT_IDLE;
     conn_adopt(&client->conn, fd);
-    if ((client->state != CLIENT_PREFACE && !begin_tls(client)) ||
+    if ((client->state != CLIENT_PROXY_HEADER && !begin_tls(client)) ||
         !conn_read(&client->conn)) {
         client_close(client);
         return;
     }
     client->is_fresh =
         config->tls == NULL && config->mode == LISTENER_HTTP && config->speaks_http2;
-    deadline_set(&client->deadline, core_after(worker, config->header_timeout_ms));
-    if (config->tls == NULL && client->state != CLIENT_PREFACE)
+    deadline_set(&client->deadline,
+                 worker_deadline_after(worker, config->header_timeout_ms));
+    if (config->tls == NULL && client->state != CLIENT_PROXY_HEADER)
         begins_http(client);
 }

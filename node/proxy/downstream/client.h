@@ -20,7 +20,7 @@ struct h2_session;
 #define CLIENT_LINGER_BODY_MS 5000u
 
 enum client_state {
-    CLIENT_PREFACE,
+    CLIENT_PROXY_HEADER,
     CLIENT_HELLO, /* of TLS that is passed through (tls_passthrough.h) */
     CLIENT_IDLE,
     CLIENT_HEAD,
@@ -31,15 +31,15 @@ enum client_state {
 /* A FIN does not show whether the client has closed or only stopped sending. */
 enum client_half_close {
     HALF_CLOSE_NONE,
-    HALF_CLOSE_TIMED,   /* the request is cancelled unless a response comes in time */
-    HALF_CLOSE_ANSWERED /* bytes were sent after the FIN; a closed socket replies with RST
-                         */
+    HALF_CLOSE_TIMED,    /* the request is cancelled unless a response comes in time */
+    HALF_CLOSE_RESPONDED /* bytes were sent after the FIN; a closed socket replies with RST
+                          */
 };
 
 struct client {
     struct conn conn; /* first */
     struct downstream downstream;
-    struct peer peer;
+    struct client_info peer;
     struct list_link link;
     struct client *next_free;
     struct deadline deadline;
@@ -50,17 +50,18 @@ struct client {
     size_t carry_at;          /* offset of the first unprocessed byte */
     uint64_t linger_until_ms; /* the latest end of a lingering close; 0: not extended */
     uint64_t served;
-    struct min_body_rate pace;      /* of the current request body */
-    struct conn_limit_place *place; /* NULL: not counted */
-    uint8_t state;                  /* enum client_state */
-    uint8_t half_close;             /* enum client_half_close */
-    bool is_feeding;                /* feed() is on the stack */
-    bool is_fresh;                  /* its first bytes may begin HTTP/2 */
+    struct min_body_rate pace;     /* of the current request body */
+    struct conn_limit_slot *place; /* NULL: not counted */
+    uint8_t state;                 /* enum client_state */
+    uint8_t half_close;            /* enum client_half_close */
+    bool is_feeding;               /* feed() is on the stack */
+    bool is_fresh;                 /* its first bytes may begin HTTP/2 */
     /* An HTTP/2 client that was sent GOAWAY. It sends WINDOW_UPDATE while it reads. A
      * closed socket would reply with a reset and drop unsent data, so the socket stays open
      * until all is sent. */
-    bool is_seen_out;
-    bool is_untold; /* a response without `Connection: close` ended during a drain */
+    bool awaits_delivery;
+    bool is_close_unannounced; /* a response without `Connection: close` ended during a
+                                  drain */
 };
 
 /* Takes the descriptor. */

@@ -11,8 +11,8 @@ enum conn_result client_time_watch_stall(struct client *client, enum conn_result
 {
     if (result == CONN_QUEUED)
         deadline_set(&client->deadline,
-                     core_after(client->downstream.worker,
-                                client->peer.listener->config->write_stall_ms));
+                     worker_deadline_after(client->downstream.worker,
+                                           client->peer.listener->config->write_stall_ms));
     return result;
 }
 
@@ -26,17 +26,17 @@ static bool awaits_body(const struct client *client)
 
 static void begin_window(struct client *client)
 {
-    deadline_set(
-        &client->deadline,
-        core_after(client->downstream.worker,
-                   min_body_rate_window_ms(client->peer.listener->config->body_grace_ms)));
+    deadline_set(&client->deadline,
+                 worker_deadline_after(client->downstream.worker,
+                                       min_body_rate_window_ms(
+                                           client->peer.listener->config->body_grace_ms)));
 }
 
 void client_time_watch_body(struct client *client)
 {
     if (!awaits_body(client))
         return;
-    min_body_rate_begin(&client->pace, core_now_ms(client->downstream.worker));
+    min_body_rate_begin(&client->pace, worker_now_ms(client->downstream.worker));
     min_body_rate_add(&client->pace,
                       client->downstream.exchange->body_size); /* read with the head */
     if (client->deadline.due_ms == UINT64_MAX)
@@ -59,16 +59,17 @@ void client_time_watch_half_close(struct client *client)
         client->half_close != HALF_CLOSE_NONE)
         return;
     if (conn_is_writing(&client->conn)) {
-        client->half_close = HALF_CLOSE_ANSWERED;
+        client->half_close = HALF_CLOSE_RESPONDED;
         return;
     }
     client->half_close = HALF_CLOSE_TIMED;
-    deadline_set(&client->deadline, core_after(client->downstream.worker, wait_ms));
+    deadline_set(&client->deadline,
+                 worker_deadline_after(client->downstream.worker, wait_ms));
 }
 
 void client_time_linger(struct client *client)
 {
-    const uint64_t now_ms = core_now_ms(client->downstream.worker);
+    const uint64_t now_ms = worker_now_ms(client->downstream.worker);
 
     if (!client->downstream.has_unread_body) {
         deadline_set(&client->deadline, now_ms + CLIENT_LINGER_MS);
@@ -87,20 +88,21 @@ static uint64_t idle_due_ms(const struct client *client)
 {
     const struct worker *worker = client->downstream.worker;
     const struct acceptor *acceptor = acceptor_of(&client->peer);
-    const uint64_t due_ms = core_after(worker, acceptor->listener.config->idle_ms);
+    const uint64_t due_ms =
+        worker_deadline_after(worker, acceptor->listener.config->idle_ms);
 
     if (!acceptor->listener.is_closing)
         return due_ms;
     const uint64_t last_ms =
-        core_now_ms(worker) + (worker->drain.phase >= DRAIN_CLOSED
-                                   ? CLIENT_LINGER_MS
-                                   : acceptor->listener.config->drain_ms);
+        worker_now_ms(worker) + (worker->drain.phase >= DRAIN_CLOSED
+                                     ? CLIENT_LINGER_MS
+                                     : acceptor->listener.config->drain_ms);
     return last_ms < due_ms ? last_ms : due_ms;
 }
 
 void client_time_watch_idle(struct client *client)
 {
-    client->is_untold = client->downstream.worker->drain.phase != DRAIN_NONE;
+    client->is_close_unannounced = client->downstream.worker->drain.phase != DRAIN_NONE;
     deadline_set(&client->deadline, idle_due_ms(client));
 }
 
@@ -109,9 +111,9 @@ void client_time_dismiss(struct client *client)
     /* A newly accepted client has its header timeout to send a request. */
     if (client->state != CLIENT_IDLE || client->served == 0)
         return;
-    if (client->is_untold)
+    if (client->is_close_unannounced)
         deadline_set(&client->deadline, idle_due_ms(client));
-    else if (!client->is_seen_out || conn_unsent_bytes(&client->conn) == 0)
+    else if (!client->awaits_delivery || conn_unsent_bytes(&client->conn) == 0)
         client_close(client);
 }
 
@@ -196,7 +198,7 @@ void client_time_due(struct deadline *deadline, uint64_t now_ms)
         conn_expire(&client->conn);
         return;
     }
-    if (client->is_seen_out && conn_unsent_bytes(&client->conn) > 0 &&
+    if (client->awaits_delivery && conn_unsent_bytes(&client->conn) > 0 &&
         waits_for_reader(client, now_ms))
         return;
     if (client->state == CLIENT_IDLE)

@@ -15,8 +15,8 @@
 #include <unistd.h>
 
 /* The counters that include one connection. */
-struct conn_limit_place {
-    struct conn_limit_place *next_free;
+struct conn_limit_slot {
+    struct conn_limit_slot *next_free;
     _Atomic uint32_t *listener;     /* borrowed from the acceptor; NULL: not counted */
     in_flight_table_place *address; /* NULL: not counted */
 };
@@ -27,9 +27,9 @@ static const char *const words[] = {
 #undef WORD
 };
 
-static void report(struct acceptor *acceptor, enum conn_limit_limit limit)
+static void report(struct acceptor *acceptor, enum conn_limit_kind limit)
 {
-    static const enum limit_kind kinds[CONN_LIMIT_LIMIT_COUNT] = {
+    static const enum limit_kind kinds[CONN_LIMIT_KIND_COUNT] = {
         [CONN_LIMIT_CONNECTIONS] = LIMIT_KIND_CONNECTIONS,
         [CONN_LIMIT_ADDRESS_CONNECTIONS] = LIMIT_KIND_ADDRESS_CONNECTIONS,
         [CONN_LIMIT_ADDRESS_HANDSHAKES] = LIMIT_KIND_ADDRESS_HANDSHAKES,
@@ -48,7 +48,7 @@ static void report(struct acceptor *acceptor, enum conn_limit_limit limit)
                      slice_from_string(acceptor->listener.name));
 }
 
-void conn_limit_count(struct acceptor *acceptor, enum conn_limit_limit limit)
+void conn_limit_count(struct acceptor *acceptor, enum conn_limit_kind limit)
 {
     struct metric_cell **cell = &acceptor->limited[limit];
     if (*cell == NULL)
@@ -61,9 +61,9 @@ void conn_limit_count(struct acceptor *acceptor, enum conn_limit_limit limit)
 
 void conn_limit_free_all(struct worker *worker)
 {
-    while (worker->free_conn_limit_places != NULL) {
-        struct conn_limit_place *place = worker->free_conn_limit_places;
-        worker->free_conn_limit_places = place->next_free;
+    while (worker->free_conn_limit_slots != NULL) {
+        struct conn_limit_slot *place = worker->free_conn_limit_slots;
+        worker->free_conn_limit_slots = place->next_free;
         free(place);
     }
 }
@@ -91,35 +91,35 @@ static bool client_of(int fd, const struct cidr_set *trusted, uint64_t *ret_clie
 }
 
 /* Returns NULL if out of memory. */
-static struct conn_limit_place *place_new(struct worker *worker)
+static struct conn_limit_slot *place_new(struct worker *worker)
 {
-    struct conn_limit_place *place = worker->free_conn_limit_places;
+    struct conn_limit_slot *place = worker->free_conn_limit_slots;
 
     if (place != NULL) {
-        worker->free_conn_limit_places = place->next_free;
+        worker->free_conn_limit_slots = place->next_free;
     } else {
         place = malloc(sizeof *place);
         if (place == NULL)
             return NULL;
         worker->allocated++;
     }
-    *place = (struct conn_limit_place){0};
+    *place = (struct conn_limit_slot){0};
     return place;
 }
 
-void conn_limit_leave(struct worker *worker, struct conn_limit_place *place)
+void conn_limit_leave(struct worker *worker, struct conn_limit_slot *place)
 {
     if (place == NULL)
         return;
     if (place->listener != NULL)
         atomic_fetch_sub(place->listener, 1);
     in_flight_table_leave(place->address);
-    place->next_free = worker->free_conn_limit_places;
-    worker->free_conn_limit_places = place;
+    place->next_free = worker->free_conn_limit_slots;
+    worker->free_conn_limit_slots = place;
 }
 
 /* Counts without a limit too, so that a limit that is set later includes the connection. */
-static bool enter_listener(struct acceptor *acceptor, struct conn_limit_place *place)
+static bool enter_listener(struct acceptor *acceptor, struct conn_limit_slot *place)
 {
     const uint64_t limit = acceptor->listener.config->connections;
     uint32_t count = atomic_load(acceptor->node_connections);
@@ -134,7 +134,7 @@ static bool enter_listener(struct acceptor *acceptor, struct conn_limit_place *p
 
 /* The key has the Listener's name, because its number changes with the configuration. */
 static bool enter_address(struct acceptor *acceptor, uint64_t client,
-                          struct conn_limit_place *place)
+                          struct conn_limit_slot *place)
 {
     const uint32_t limit = (uint32_t)acceptor->listener.config->address_connections;
     const uint64_t both[2] = {client,
@@ -161,7 +161,7 @@ static bool has_handshake(struct acceptor *acceptor, uint64_t client)
     return rate_table_take(&worker->shared_counters->rates, &rule, key, 1, now_ns);
 }
 
-static bool refuse(struct acceptor *acceptor, int fd, enum conn_limit_limit limit)
+static bool refuse(struct acceptor *acceptor, int fd, enum conn_limit_kind limit)
 {
     conn_limit_count(acceptor, limit);
     if (limit == CONN_LIMIT_CONNECTIONS || limit == CONN_LIMIT_MEMORY ||
@@ -174,9 +174,9 @@ static bool refuse(struct acceptor *acceptor, int fd, enum conn_limit_limit limi
     return false;
 }
 
-/* Returns the limit that rejects the connection, or CONN_LIMIT_LIMIT_COUNT. */
-static enum conn_limit_limit check_limits(struct acceptor *acceptor, int fd,
-                                          struct conn_limit_place *place)
+/* Returns the limit that rejects the connection, or CONN_LIMIT_KIND_COUNT. */
+static enum conn_limit_kind check_limits(struct acceptor *acceptor, int fd,
+                                         struct conn_limit_slot *place)
 {
     const struct runtime_config_listener *config = acceptor->listener.config;
     /* A handshake that is passed through costs the upstream as much as it would cost us. */
@@ -188,7 +188,7 @@ static enum conn_limit_limit check_limits(struct acceptor *acceptor, int fd,
         return CONN_LIMIT_CONNECTIONS;
     if (memory_limit_is_spent(acceptor->listener.worker))
         return CONN_LIMIT_MEMORY;
-    if (has_handshakes && ban_keeps_out(&acceptor->listener, fd))
+    if (has_handshakes && ban_rejects_accept(&acceptor->listener, fd))
         return CONN_LIMIT_BANNED;
     if ((config->address_connections > 0 || has_handshakes) &&
         client_of(fd, config->trusted_proxies, &client)) {
@@ -198,18 +198,18 @@ static enum conn_limit_limit check_limits(struct acceptor *acceptor, int fd,
             return CONN_LIMIT_ADDRESS_HANDSHAKES;
     }
     /* Last, so that no connection is closed for one that is rejected anyway. */
-    return reclaim_socket(acceptor->listener.worker) ? CONN_LIMIT_LIMIT_COUNT
+    return reclaim_socket(acceptor->listener.worker) ? CONN_LIMIT_KIND_COUNT
                                                      : CONN_LIMIT_SOCKETS;
 }
 
 bool conn_limit_admits(struct acceptor *acceptor, int fd,
-                       struct conn_limit_place **ret_place)
+                       struct conn_limit_slot **ret_place)
 {
-    struct conn_limit_place *place = place_new(acceptor->listener.worker);
-    const enum conn_limit_limit limit =
+    struct conn_limit_slot *place = place_new(acceptor->listener.worker);
+    const enum conn_limit_kind limit =
         place == NULL ? CONN_LIMIT_MEMORY : check_limits(acceptor, fd, place);
 
-    if (limit == CONN_LIMIT_LIMIT_COUNT) {
+    if (limit == CONN_LIMIT_KIND_COUNT) {
         *ret_place = place;
         return true;
     }

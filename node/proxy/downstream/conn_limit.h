@@ -10,7 +10,7 @@
 #include <stdbool.h>
 
 struct acceptor;
-struct conn_limit_place;
+struct conn_limit_slot;
 struct worker;
 
 /* X(name, word in the metrics) */
@@ -28,11 +28,11 @@ struct worker;
     X(IDLE, "idle")                               \
     X(DRAIN, "drain")
 
-enum conn_limit_limit {
+enum conn_limit_kind {
 #define NAME(name, word) CONN_LIMIT_##name,
     CONN_LIMIT_LIMITS(NAME)
 #undef NAME
-        CONN_LIMIT_LIMIT_COUNT
+        CONN_LIMIT_KIND_COUNT
 };
 
 /* Frees the objects that the worker keeps for reuse. */
@@ -40,10 +40,10 @@ void conn_limit_free_all(struct worker *worker);
 /* Returns false and closes the descriptor if the connection is rejected. Pass *ret_place to
  * conn_limit_leave when the connection ends. */
 bool conn_limit_admits(struct acceptor *acceptor, int fd,
-                       struct conn_limit_place **ret_place);
+                       struct conn_limit_slot **ret_place);
 /* Accepts NULL. */
-void conn_limit_leave(struct worker *worker, struct conn_limit_place *place);
+void conn_limit_leave(struct worker *worker, struct conn_limit_slot *place);
 /* Counts a connection that a limit closed or rejected. */
-void conn_limit_count(struct acceptor *acceptor, enum conn_limit_limit limit);
+void conn_limit_count(struct acceptor *acceptor, enum conn_limit_kind limit);
 
 #endif

@@ -45,7 +45,7 @@ void h2_flood_end_session(struct h2_session *session, enum h2_excess excess)
         [H2_EXCESS_RESETS] = {LIMIT_KIND_H2_RESETS, REASON_HTTP2_RESETS},
         [H2_EXCESS_CONTROL] = {LIMIT_KIND_H2_CONTROL, REASON_HTTP2_CONTROL},
         [H2_EXCESS_HEAD] = {LIMIT_KIND_H2_HEAD, REASON_HTTP2_HEAD}};
-    struct peer *peer = &session->client->peer;
+    struct client_info *peer = &session->client->peer;
 
     if (session->going == H2_ENDING)
         return;
@@ -60,14 +60,14 @@ void h2_flood_end_session(struct h2_session *session, enum h2_excess excess)
 void h2_flood_count_reset(struct h2_session *session)
 {
     if (is_over(&session->resets, h2_session_config(session)->h2_resets,
-                core_now_ms(h2_session_worker(session))))
+                worker_now_ms(h2_session_worker(session))))
         h2_flood_end_session(session, H2_EXCESS_RESETS);
 }
 
 static void count_control(struct h2_session *session)
 {
     if (is_over(&session->controls, h2_session_config(session)->h2_control_frames,
-                core_now_ms(h2_session_worker(session))))
+                worker_now_ms(h2_session_worker(session))))
         h2_flood_end_session(session, H2_EXCESS_CONTROL);
 }
 
@@ -113,10 +113,10 @@ void h2_flood_count_control(struct h2_session *session)
 static bool is_counted_reset(struct h2_session *session, const struct h2_stream *stream)
 {
     if (h2_session_config(session)->h2_counts_all_resets)
-        return stream == NULL || !stream->is_answered;
+        return stream == NULL || !stream->is_response_sent;
     if (stream != NULL &&
-        (stream->has_answered ||
-         core_now_ms(h2_session_worker(session)) >= stream->opened_ms + RAPID_RESET_MS))
+        (stream->has_responded ||
+         worker_now_ms(h2_session_worker(session)) >= stream->opened_ms + RAPID_RESET_MS))
         return false;
     return !spend(&session->reset_grants);
 }

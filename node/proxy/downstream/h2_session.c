@@ -40,8 +40,8 @@ static int on_begin_headers(nghttp2_session *nghttp2, const nghttp2_frame *frame
         session->highest_id = frame->hd.stream_id;
     }
     session->in_head = stream;
-    session->head_due_ms = core_after(h2_session_worker(session),
-                                      h2_session_config(session)->header_timeout_ms);
+    session->head_due_ms = worker_deadline_after(
+        h2_session_worker(session), h2_session_config(session)->header_timeout_ms);
     return 0;
 }
 
@@ -66,9 +66,9 @@ static int on_frame(nghttp2_session *nghttp2, const nghttp2_frame *frame, void *
     if (session->going == H2_ENDING)
         return 0;
     if (frame->hd.type == NGHTTP2_PING && (frame->hd.flags & NGHTTP2_FLAG_ACK) != 0 &&
-        session->going == H2_TOLD) {
+        session->going == H2_NOTICE_SENT) {
         /* The client has read the GOAWAY notice, so all its earlier frames have arrived. */
-        session->going = H2_GOES;
+        session->going = H2_GOAWAY_SENT;
         nghttp2_submit_goaway(nghttp2, NGHTTP2_FLAG_NONE,
                               nghttp2_session_get_last_proc_stream_id(nghttp2),
                               NGHTTP2_NO_ERROR, NULL, 0);
@@ -204,7 +204,7 @@ static int on_sent(nghttp2_session *nghttp2, const nghttp2_frame *frame, void *u
     if ((frame->hd.flags & NGHTTP2_FLAG_END_STREAM) == 0)
         return 0;
     if (stream != NULL)
-        h2_stream_answered(stream);
+        h2_stream_response_sent(stream);
     return 0;
 }
 
@@ -299,7 +299,7 @@ static void flush(struct h2_session *session)
     }
     /* After the GOAWAY notice nghttp2 looks finished, but the client may not have seen
      * it. */
-    if (session->going != H2_TOLD && !nghttp2_session_want_read(session->nghttp2) &&
+    if (session->going != H2_NOTICE_SENT && !nghttp2_session_want_read(session->nghttp2) &&
         !nghttp2_session_want_write(session->nghttp2)) {
         session->going = H2_ENDING;
         client_end(client);
@@ -407,12 +407,12 @@ void h2_session_rearm(struct h2_session *session)
     client->state = session->stream_count == 0 ? CLIENT_IDLE : CLIENT_EXCHANGE;
     if (conn_is_writing(&client->conn) || session->pending_count > 0) {
         if (session->stall_due_ms == 0)
-            session->stall_due_ms = core_after(worker, config->write_stall_ms);
+            session->stall_due_ms = worker_deadline_after(worker, config->write_stall_ms);
         due_ms = session->stall_due_ms;
     } else {
         session->stall_due_ms = 0;
         if (session->stream_count == 0)
-            due_ms = core_after(worker, config->idle_ms);
+            due_ms = worker_deadline_after(worker, config->idle_ms);
     }
     if (awaits_head(session) && session->head_due_ms < due_ms)
         due_ms = session->head_due_ms;
@@ -487,7 +487,7 @@ void h2_session_due(struct h2_session *session, uint64_t now_ms)
                                               : CONN_LIMIT_IDLE);
         session->client->peer.end_reason = REASON_HEADER_TIMEOUT; /* idle: no requests */
         /* A slow reader may still be receiving its last response. */
-        session->client->is_seen_out |= !awaits_head(session);
+        session->client->awaits_delivery |= !awaits_head(session);
         nghttp2_session_terminate_session(session->nghttp2, NGHTTP2_NO_ERROR);
         session->going = H2_ENDING;
         h2_session_wants_flush(session);
@@ -497,10 +497,10 @@ void h2_session_due(struct h2_session *session, uint64_t now_ms)
 void h2_session_drain(struct h2_session *session)
 {
     static const uint8_t nothing[8] = {0};
-    if (session->going != H2_STAYS)
+    if (session->going != H2_OPEN)
         return;
-    session->going = H2_TOLD;
-    session->client->is_seen_out = true;
+    session->going = H2_NOTICE_SENT;
+    session->client->awaits_delivery = true;
     nghttp2_submit_shutdown_notice(session->nghttp2);
     nghttp2_submit_ping(session->nghttp2, NGHTTP2_FLAG_NONE, nothing);
     h2_session_wants_flush(session);
@@ -534,12 +534,12 @@ bool h2_session_open(struct client *client)
             return false;
         worker->allocated++;
     }
-    *session =
-        (struct h2_session){.client = client,
-                            .window_grants = H2_FLOOD_FIRST_GRANTS,
-                            .frame_left = (uint32_t)H2_PREFACE.size,
-                            .ended_ms = core_now_ms(worker),
-                            .head_due_ms = core_after(worker, config->header_timeout_ms)};
+    *session = (struct h2_session){
+        .client = client,
+        .window_grants = H2_FLOOD_FIRST_GRANTS,
+        .frame_left = (uint32_t)H2_PREFACE.size,
+        .ended_ms = worker_now_ms(worker),
+        .head_due_ms = worker_deadline_after(worker, config->header_timeout_ms)};
     session->max_streams = config->h2_streams;
     session->initial_window_bytes = window;
     /* nghttp2 reopens the connection's window only once half of it has been passed on, so
@@ -612,7 +612,7 @@ bool h2_session_start_worker(struct worker *worker)
     nghttp2_option_set_no_auto_window_update(worker->h2_server.option, 1);
     nghttp2_option_set_no_closed_streams(worker->h2_server.option, 1);
     nghttp2_option_set_max_send_header_block_length(worker->h2_server.option,
-                                                    CORE_HEAD_BYTES);
+                                                    WORKER_HEAD_BYTES);
     return true;
 }
 

@@ -29,10 +29,10 @@ struct h2_rate {
 };
 
 enum h2_going {
-    H2_STAYS,
-    H2_TOLD,  /* a notice went out; streams still begin (RFC 9113 §6.8) */
-    H2_GOES,  /* no more streams begin */
-    H2_ENDING /* nothing is read any more; what is left is sent */
+    H2_OPEN,
+    H2_NOTICE_SENT, /* a notice went out; streams still begin (RFC 9113 §6.8) */
+    H2_GOAWAY_SENT, /* no more streams begin */
+    H2_ENDING       /* nothing is read any more; what is left is sent */
 };
 
 struct h2_session {

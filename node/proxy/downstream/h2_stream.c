@@ -194,7 +194,7 @@ static void begin_window(struct h2_stream *stream, uint64_t now_ms)
 static void watch_body(struct h2_stream *stream)
 {
     const struct exchange *exchange = stream->downstream.exchange;
-    const uint64_t now_ms = core_now_ms(worker_of(stream));
+    const uint64_t now_ms = worker_now_ms(worker_of(stream));
     if (exchange == NULL || exchange->body_done || exchange->is_grpc ||
         config_of(stream)->body_rate == 0)
         return;
@@ -207,7 +207,7 @@ static void on_window(struct deadline *deadline, uint64_t now_ms)
 {
     struct h2_stream *stream = container_of(deadline, struct h2_stream, deadline);
     struct exchange *exchange = stream->downstream.exchange;
-    if (stream->is_answered && exchange == NULL) {
+    if (stream->is_response_sent && exchange == NULL) {
         if (!stream->request_ended)
             h2_stream_reset(stream, NGHTTP2_NO_ERROR);
         return;
@@ -259,7 +259,7 @@ void h2_stream_data(struct h2_stream *stream, struct slice data)
     }
     min_body_rate_excuse(&stream->pace);
     if (nghttp2_session_get_local_window_size(nghttp2_of(stream)) <= 0)
-        stream->session->shut_ms = core_now_ms(worker_of(stream));
+        stream->session->shut_ms = worker_now_ms(worker_of(stream));
     if (!keep(stream, data)) {
         nghttp2_session_consume_connection(nghttp2_of(stream), data.size);
         h2_stream_reset(stream, NGHTTP2_INTERNAL_ERROR);
@@ -350,7 +350,7 @@ void h2_stream_head(struct h2_stream *stream, bool is_end)
         h2_stream_reset(stream, NGHTTP2_PROTOCOL_ERROR);
     } else if (result != H1_DONE) {
         local_reply_malformed(&stream->downstream, (unsigned)h1_result_http_status(result),
-                              reason_from_word(h1_result_reason(result)));
+                              reason_from_name(h1_result_reason(result)));
     } else {
         if (message->framing == HTTP_FRAMING_LENGTH)
             stream->length_left = message->content_length;
@@ -382,16 +382,16 @@ static void unblock(struct downstream *downstream)
  */
 static void linger(struct h2_stream *stream)
 {
-    if (stream->is_answered && !stream->request_ended &&
+    if (stream->is_response_sent && !stream->request_ended &&
         stream->downstream.exchange == NULL)
-        deadline_set(&stream->deadline, stream->answered_ms + CLIENT_LINGER_MS);
+        deadline_set(&stream->deadline, stream->response_sent_ms + CLIENT_LINGER_MS);
 }
 
-void h2_stream_answered(struct h2_stream *stream)
+void h2_stream_response_sent(struct h2_stream *stream)
 {
     h2_stream_drained(stream); /* its exchange may wait for just this */
-    stream->is_answered = true;
-    stream->answered_ms = core_now_ms(worker_of(stream));
+    stream->is_response_sent = true;
+    stream->response_sent_ms = worker_now_ms(worker_of(stream));
     linger(stream);
 }
 
@@ -458,10 +458,10 @@ struct h2_stream *h2_stream_open(struct h2_session *session, int32_t id)
         worker->allocated++;
     }
     *stream =
-        (struct h2_stream){.session = session, .id = id, .window = {.go_on = open_window}};
+        (struct h2_stream){.session = session, .id = id, .window = {.resume = open_window}};
     stream->downstream = (struct downstream){
         .type = &downstream_type, .worker = worker, .peer = &session->client->peer};
-    stream->opened_ms = core_now_ms(worker);
+    stream->opened_ms = worker_now_ms(worker);
     h2_fields_init(&stream->fields, NULL, 0);
     deadline_init(&stream->deadline, &worker->loop, on_window);
     list_append(&session->streams, &stream->link);
@@ -523,7 +523,7 @@ void h2_stream_close(struct h2_stream *stream)
     list_remove(&stream->in_waiting);
     list_remove(&stream->link);
     session->stream_count--;
-    session->ended_ms = core_now_ms(worker);
+    session->ended_ms = worker_now_ms(worker);
     if (session->in_head == stream)
         session->in_head = NULL;
     stream->next_free = worker->h2_server.free_streams;

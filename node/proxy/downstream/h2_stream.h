@@ -47,18 +47,18 @@ struct h2_stream {
     /* The response. */
     struct block *out; /* chain of what is not in frames yet; owned */
     struct block *out_last;
-    size_t out_at;        /* offset in its first block */
-    size_t out_bytes;     /* the total size of `out` */
-    struct block *lines;  /* trailers, as lines; owned */
-    uint64_t moved_ms;    /* when bytes last went, or began to wait */
-    uint64_t answered_ms; /* when `is_answered` was set */
-    bool is_delivered;    /* the socket was seen empty after its last DATA frame */
-    bool has_answered;    /* the final head is submitted */
-    bool answer_ended;    /* nothing is added to `out` any more */
-    bool is_deferred;     /* nghttp2 was given NGHTTP2_ERR_DEFERRED */
-    bool is_waiting;      /* the exchange waits for buffer space */
-    bool is_answered;     /* the whole response was sent */
-    bool is_reset;        /* by us; it only waits to be closed */
+    size_t out_at;             /* offset in its first block */
+    size_t out_bytes;          /* the total size of `out` */
+    struct block *lines;       /* trailers, as lines; owned */
+    uint64_t moved_ms;         /* when bytes last went, or began to wait */
+    uint64_t response_sent_ms; /* when `is_response_sent` was set */
+    bool is_delivered;         /* the socket was seen empty after its last DATA frame */
+    bool has_responded;        /* the final head is submitted */
+    bool response_has_ended;   /* nothing is added to `out` any more */
+    bool is_deferred;          /* nghttp2 was given NGHTTP2_ERR_DEFERRED */
+    bool is_waiting;           /* the exchange waits for buffer space */
+    bool is_response_sent;     /* the whole response was sent */
+    bool is_reset;             /* by us; it only waits to be closed */
 };
 
 /* A request begins. NULL: no memory. */
@@ -79,7 +79,7 @@ size_t h2_stream_take(struct h2_stream *stream, char *to, size_t size);
 /* Resumes the exchange if the buffer is at or below the low watermark. */
 void h2_stream_drained(struct h2_stream *stream);
 /* The whole response was sent. */
-void h2_stream_answered(struct h2_stream *stream);
+void h2_stream_response_sent(struct h2_stream *stream);
 /* Resets a stream that has stalled or violated the protocol. */
 void h2_stream_reset(struct h2_stream *stream, uint32_t error_code);
 

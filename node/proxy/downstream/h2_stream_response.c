@@ -31,7 +31,7 @@ static bool submit_head(struct h2_stream *stream, struct slice head, bool is_all
     nghttp2_nv values[HTTP_HEADERS_MAX + H2_HEAD_EXTRA];
     unsigned status;
     size_t count =
-        h2_head_of_answer(head, fields, HTTP_HEADERS_MAX + H2_HEAD_EXTRA, &status);
+        h2_head_of_response(head, fields, HTTP_HEADERS_MAX + H2_HEAD_EXTRA, &status);
     if (count == 0)
         return false;
     fill(values, fields, count);
@@ -40,7 +40,7 @@ static bool submit_head(struct h2_stream *stream, struct slice head, bool is_all
                                       NULL, values, count, NULL) == 0;
     nghttp2_data_provider provider = {.source = {.ptr = stream},
                                       .read_callback = read_response};
-    stream->has_answered = true;
+    stream->has_responded = true;
     return nghttp2_submit_response(nghttp2_of(stream), stream->id, values, count,
                                    is_all ? NULL : &provider) == 0;
 }
@@ -66,14 +66,14 @@ static ssize_t read_response(nghttp2_session *nghttp2, int32_t id, uint8_t *buf,
     struct h2_stream *stream = source->ptr;
     size_t pending = stream->out_bytes;
     (void)nghttp2, (void)id, (void)buf, (void)user_data;
-    if (pending == 0 && !stream->answer_ended) {
+    if (pending == 0 && !stream->response_has_ended) {
         stream->is_deferred = true;
         return NGHTTP2_ERR_DEFERRED;
     }
     if (length > pending)
         length = pending;
     *flags |= NGHTTP2_DATA_FLAG_NO_COPY;
-    if (length == pending && stream->answer_ended) {
+    if (length == pending && stream->response_has_ended) {
         *flags |= NGHTTP2_DATA_FLAG_EOF;
         if (stream->lines != NULL) {
             if (submit_trailers(stream))
@@ -89,7 +89,7 @@ size_t h2_stream_take(struct h2_stream *stream, char *to, size_t size)
 {
     struct buffer_pool *blocks = &worker_of(stream)->blocks;
     size_t taken = 0;
-    stream->moved_ms = stream->session->data_ms = core_now_ms(worker_of(stream));
+    stream->moved_ms = stream->session->data_ms = worker_now_ms(worker_of(stream));
     stream->is_delivered = false;
     while (taken < size) {
         struct block *block = stream->out;
@@ -115,7 +115,7 @@ static bool append(struct h2_stream *stream, struct slice data)
     struct buffer_pool *blocks = &worker_of(stream)->blocks;
     if (data.size > 0 && stream->out_bytes == 0) {
         stream->session->pending_count++;
-        stream->moved_ms = core_now_ms(worker_of(stream));
+        stream->moved_ms = worker_now_ms(worker_of(stream));
     }
     stream->out_bytes += data.size;
     while (data.size > 0) {
@@ -161,7 +161,7 @@ enum conn_result h2_stream_send(struct downstream *downstream, struct send_vec *
     if (send_vec->is_last) {
         if (!keep_trailers(stream, send_vec->end))
             return CONN_FAILED;
-        stream->answer_ended = true;
+        stream->response_has_ended = true;
     }
     if (send_vec->head.size > 0) {
         bool is_all = send_vec->is_last && send_vec->bytes == 0 && stream->lines == NULL;

@@ -12,9 +12,9 @@
 /* One more client is closed for each so many that were scanned. */
 #define STEPS_EACH 512u
 /* The newest clients, one in so many, are spared: they have had no time to send. */
-#define SPARED_PART      8u
-#define SCAN_INTERVAL_MS 100u
-#define WAKE_INTERVAL_MS 5u
+#define SPARED_PART           8u
+#define JSON_SCAN_INTERVAL_MS 100u
+#define WAKE_INTERVAL_MS      5u
 
 /* ---- sockets ---- */
 
@@ -42,7 +42,7 @@ static bool has_request(const struct client *client)
 static bool is_long_idle(const struct client *client)
 {
     const struct runtime_config_listener *config = client->peer.listener->config;
-    const uint64_t now_ms = core_now_ms(client->downstream.worker);
+    const uint64_t now_ms = worker_now_ms(client->downstream.worker);
 
     if (client->conn.is_ready && !client->conn.is_suspect)
         return false; /* its next request is about to be read */
@@ -111,9 +111,9 @@ static bool borrow_from_reserve(struct worker *worker)
     const bool has_room = fd_limit_publish(worker) <
                           sockets->full + (sockets->node_limit - sockets->full) / 2;
 
-    if (core_now_ms(worker) >= sockets->next_call_ms) {
-        sockets->next_call_ms = core_now_ms(worker) + WAKE_INTERVAL_MS;
-        shared_zone_call(&worker->shared_counters->shared_zone, &worker->waker);
+    if (worker_now_ms(worker) >= sockets->next_call_ms) {
+        sockets->next_call_ms = worker_now_ms(worker) + WAKE_INTERVAL_MS;
+        shared_zone_wake(&worker->shared_counters->shared_zone, &worker->waker);
     }
     return has_room;
 }
@@ -132,15 +132,15 @@ bool reclaim_socket(struct worker *worker)
         return true;
     if (!has_even_share(worker))
         return borrow_from_reserve(worker);
-    if (core_now_ms(worker) < worker->fd_limit.next_look_ms)
+    if (worker_now_ms(worker) < worker->fd_limit.next_look_ms)
         return false;
     displace(worker, is_suspect, &steps);
     if (!is_enough(worker, steps))
-        pool_close_rested(worker, RECLAIM_IDLE_MS);
+        connection_pool_close_expired(worker, RECLAIM_IDLE_MS);
     displace(worker, is_long_idle, &steps);
     displace(worker, is_new, &steps);
     if (!is_enough(worker, steps))
-        worker->fd_limit.next_look_ms = core_now_ms(worker) + SCAN_INTERVAL_MS;
+        worker->fd_limit.next_look_ms = worker_now_ms(worker) + JSON_SCAN_INTERVAL_MS;
     return is_enough(worker, 0);
 }
 

@@ -29,7 +29,7 @@ static void count(struct worker *worker, enum revocation_target target,
         struct buffer labels;
         buffer_init(&labels, 0);
         metric_label(&labels, "kind", slice_from_string(target_words[target]));
-        metric_label(&labels, "cause", revocation_word(cause));
+        metric_label(&labels, "cause", revocation_name(cause));
         *cell = metrics_counter(
             worker->counts.metrics, "gw_revocations_total",
             "Open requests, tunnels and connections ended because they lost their access.",
@@ -45,7 +45,7 @@ static void report_exchange(const struct exchange *exchange, enum revocation_tar
 
     count(exchange->worker, target, cause);
     log_event(LOG_INFO, "proxy", "access revoked", LOG_STR("kind", target_words[target]),
-              LOG_SLICE("cause", revocation_word(cause)),
+              LOG_SLICE("cause", revocation_name(cause)),
               LOG_STR("listener", exchange->downstream->peer->listener->name),
               LOG_SLICE("client", grant_client_ip(exchange)),
               LOG_SLICE("consumer", exchange->consumer),
@@ -57,15 +57,16 @@ static void report_exchange(const struct exchange *exchange, enum revocation_tar
 
 static void report_connection(const struct client *client)
 {
-    const struct peer *peer = &client->peer;
+    const struct client_info *peer = &client->peer;
     const enum revocation_cause cause = peer->revocation.cause;
 
     count(client->downstream.worker, REVOCATION_OF_CONNECTION, cause);
     log_event(LOG_INFO, "proxy", "access revoked",
               LOG_STR("kind", target_words[REVOCATION_OF_CONNECTION]),
-              LOG_SLICE("cause", revocation_word(cause)),
-              LOG_STR("listener", peer->listener->name), LOG_SLICE("client", peer_ip(peer)),
-              LOG_SLICE("subject", peer_subject(peer)),
+              LOG_SLICE("cause", revocation_name(cause)),
+              LOG_STR("listener", peer->listener->name),
+              LOG_SLICE("client", client_info_ip(peer)),
+              LOG_SLICE("subject", client_info_subject(peer)),
               LOG_MESSAGE("closing a connection because its access was revoked"));
 }
 
@@ -90,7 +91,7 @@ static bool update_mark(const struct acceptor *acceptor, struct revocation_mark 
     mark->cause = (uint8_t)cause;
     if (cause == REVOCATION_NONE)
         return false;
-    if (mark->due_ms <= core_now_ms(acceptor->listener.worker))
+    if (mark->due_ms <= worker_now_ms(acceptor->listener.worker))
         return true;
     if (mark->due_ms < revocation->due_ms)
         revocation->due_ms = mark->due_ms;
@@ -104,7 +105,7 @@ static void end_exchange(struct exchange *exchange, bool is_tunnel)
     struct downstream *downstream = exchange->downstream;
 
     report_exchange(exchange, is_tunnel ? REVOCATION_OF_TUNNEL : REVOCATION_OF_REQUEST);
-    exchange->reason_detail = revocation_word(exchange->revocation.cause);
+    exchange->reason_detail = revocation_name(exchange->revocation.cause);
     if (is_tunnel || exchange->endpoint == NULL) {
         downstream->end_reason = REASON_REVOKED;
         downstream_abort(downstream);
@@ -126,7 +127,7 @@ static void check_exchange(struct exchange *exchange)
 {
     if (exchange == NULL || is_finishing(exchange))
         return;
-    const struct peer *peer = exchange->downstream->peer;
+    const struct client_info *peer = exchange->downstream->peer;
     struct arena *scratch = &exchange->worker->revocation.scratch;
     const bool is_tunnel = exchange->is_raw || exchange->phase == PHASE_TUNNEL;
     enum revocation_cause cause = exchange->revocation.cause;
@@ -147,9 +148,9 @@ static void check_exchange(struct exchange *exchange)
 /* A Listener that is gone or has failed revokes nothing. */
 static enum revocation_cause check_certificate(struct client *client)
 {
-    struct peer *peer = &client->peer;
+    struct client_info *peer = &client->peer;
     const struct runtime_config_listener *listener =
-        runtime_config_listener_named(client->downstream.worker->serving->runtime,
+        runtime_config_listener_named(client->downstream.worker->worker_config->runtime,
                                       slice_from_string(peer->listener->name));
 
     if (listener == NULL || listener->tls == NULL ||
@@ -203,10 +204,10 @@ static void check_exchanges(struct client *client)
 static bool is_exempt(const struct client *client)
 {
     const bool is_in_handshake =
-        peer_is_secure(&client->peer) && client->peer.trust_id == 0;
+        client_info_is_secure(&client->peer) && client->peer.trust_id == 0;
 
     return client->peer.listener->config->is_relay || is_in_handshake ||
-           client->state == CLIENT_PREFACE || client->state == CLIENT_LINGER;
+           client->state == CLIENT_PROXY_HEADER || client->state == CLIENT_LINGER;
 }
 
 static void check_client(struct client *client)

@@ -58,7 +58,7 @@ static void route(struct client *client, struct slice name)
 {
     const struct acceptor *acceptor = acceptor_of(&client->peer);
     const struct plan *plan = runtime_config_plan_of_name(
-        acceptor->listener.serving->runtime, acceptor->listener.config, name);
+        acceptor->listener.worker_config->runtime, acceptor->listener.config, name);
 
     if (plan == NULL) {
         refuse(client, HELLO_UNKNOWN_NAME, ALERT_UNRECOGNIZED_NAME, name);

@@ -164,13 +164,13 @@ void access_begin_raw(struct exchange *exchange, struct slice protocol,
                       struct slice server_name)
 {
     const struct runtime_config_settings *settings =
-        runtime_config_settings(exchange->serving->runtime);
+        runtime_config_settings(exchange->worker_config->runtime);
     char memory[REQUEST_MAX];
     struct line line = {memory, 1, sizeof memory, settings->access_log_json};
 
     if (!is_wanted(exchange, settings))
         return;
-    put_nonempty(&line, SLICE("client_ip"), peer_ip(exchange->downstream->peer));
+    put_nonempty(&line, SLICE("client_ip"), client_info_ip(exchange->downstream->peer));
     put_text(&line, SLICE("protocol"), protocol, VALUE_MAX);
     put_nonempty(&line, SLICE("sni"), server_name);
     exchange->log_part = arena_copy(&exchange->arena, slice_of(memory + 1, line.size - 1));
@@ -179,7 +179,7 @@ void access_begin_raw(struct exchange *exchange, struct slice protocol,
 void access_begin(struct exchange *exchange, const struct http_message *message)
 {
     const struct runtime_config_settings *settings =
-        runtime_config_settings(exchange->serving->runtime);
+        runtime_config_settings(exchange->worker_config->runtime);
     char memory[REQUEST_MAX], value[TARGET_MAX];
 
     if (!is_wanted(exchange, settings))
@@ -198,7 +198,7 @@ void access_begin(struct exchange *exchange, const struct http_message *message)
              : message->minor == 0 ? SLICE("HTTP/1.0")
                                    : SLICE("HTTP/1.1"),
              VALUE_MAX);
-    if (peer_is_secure(exchange->downstream->peer)) {
+    if (client_info_is_secure(exchange->downstream->peer)) {
         const struct conn *conn = exchange->downstream->peer->conn;
         put_nonempty(&line, SLICE("tls_version"), slice_from(conn_tls_version(conn), 4));
         put_text(&line, SLICE("sni"), conn_tls_server_name(conn), VALUE_MAX);
@@ -213,7 +213,7 @@ void access_begin(struct exchange *exchange, const struct http_message *message)
         for (size_t k = 0; k < name.size && size < sizeof key; k++)
             key[size++] = name.data[k] == '-' ? '_' : name.data[k];
         put_nonempty(&line, slice_of(key, size),
-                     exchange->is_guest
+                     exchange->is_relayed_in
                          ? redact_relayed_header(message, name)
                          : redact_header(settings, message, name, value, sizeof value));
     }
@@ -226,7 +226,7 @@ static void begin_line(struct line *line, struct worker *worker,
                        const struct runtime_config *runtime, struct slice request_id)
 {
     char time[TIME_TEXT_SIZE];
-    time_format(core_wall_ms(worker), time);
+    time_format(worker_wall_ms(worker), time);
     put_text(line, SLICE("ts"), slice_from_string(time), VALUE_MAX);
     put_nonempty(line, SLICE("node"), runtime_config_node_name(runtime));
     put_nonempty(line, SLICE("region"), runtime_config_node_region(runtime));
@@ -293,7 +293,7 @@ static void put_target(struct line *line, const struct exchange *exchange)
  * the request's part is included as one string. */
 static void put_exchange(struct line *line, const struct exchange *exchange)
 {
-    const struct runtime_config *runtime = exchange->serving->runtime;
+    const struct runtime_config *runtime = exchange->worker_config->runtime;
 
     line->capacity -= TAIL_MAX;
     begin_line(line, exchange->worker, runtime, exchange->request_id);
@@ -325,8 +325,8 @@ static void put_exchange(struct line *line, const struct exchange *exchange)
     line->capacity += TAIL_MAX;
     put_ms(line, SLICE("duration_ms"), time_monotonic_us() - exchange->started_us);
     put_number(line, SLICE("bytes_in"), exchange->body_size);
-    put_number(line, SLICE("bytes_out"), exchange->answer_size);
-    put_number(line, SLICE("config_revision"), exchange->serving->revision);
+    put_number(line, SLICE("bytes_out"), exchange->response_size);
+    put_number(line, SLICE("config_revision"), exchange->worker_config->revision);
 }
 
 /* Stores the line among the recent errors. Removes its LF, or closes its object. */
@@ -345,7 +345,7 @@ static void store_recent_error(struct worker *worker, struct slice request_id,
 static bool should_log(struct exchange *exchange)
 {
     const struct runtime_config_settings *settings =
-        runtime_config_settings(exchange->serving->runtime);
+        runtime_config_settings(exchange->worker_config->runtime);
     bool has_failed = exchange->reason != REASON_NONE || exchange->status >= 500;
 
     return exchange->log_part.size > 0 &&
@@ -357,7 +357,8 @@ static bool should_log(struct exchange *exchange)
 void access_end(struct exchange *exchange)
 {
     struct worker *worker = exchange->worker;
-    bool is_json = runtime_config_settings(exchange->serving->runtime)->access_log_json,
+    bool is_json =
+             runtime_config_settings(exchange->worker_config->runtime)->access_log_json,
          is_logged = should_log(exchange);
     char memory[ACCESS_LOG_LINE_MAX];
     struct line line = {memory, 0, sizeof memory - 2, is_json};
@@ -379,9 +380,9 @@ void access_malformed(struct downstream *downstream, unsigned status, enum reaso
                       struct slice request_id)
 {
     struct worker *worker = downstream->worker;
-    const struct worker_config *serving = downstream->peer->listener->serving;
+    const struct worker_config *worker_config = downstream->peer->listener->worker_config;
     const struct runtime_config_settings *settings =
-        runtime_config_settings(serving->runtime);
+        runtime_config_settings(worker_config->runtime);
     char memory[ACCESS_LOG_LINE_MAX];
 
     bool is_logged = worker->access_log != NULL && settings->access_log &&
@@ -390,11 +391,11 @@ void access_malformed(struct downstream *downstream, unsigned status, enum reaso
                         settings->access_log_json || !is_logged};
     if (!is_logged && worker->recent_errors == NULL)
         return;
-    begin_line(&line, worker, serving->runtime, request_id);
-    put_nonempty(&line, SLICE("client_ip"), peer_ip(downstream->peer));
+    begin_line(&line, worker, worker_config->runtime, request_id);
+    put_nonempty(&line, SLICE("client_ip"), client_info_ip(downstream->peer));
     put_number(&line, SLICE("status"), status);
     put_nonempty(&line, SLICE("reason"), reason_text(reason)->word);
-    put_number(&line, SLICE("config_revision"), serving->revision);
+    put_number(&line, SLICE("config_revision"), worker_config->revision);
     if (is_logged)
         end_line(&line, worker);
     if (worker->recent_errors != NULL && line.is_json)

@@ -117,8 +117,8 @@ const struct target_service *affinity_service(struct exchange *exchange,
     for (uint32_t i = 0;
          i < plan->split_count && !list_is_empty(&exchange->downstream->peer->kept); i++)
         if (splits[i].weight > 0 && splits[i].service != NULL &&
-            auth_pin_endpoint(exchange,
-                              &exchange->serving->services[splits[i].service->number]) !=
+            auth_pin_endpoint(
+                exchange, &exchange->worker_config->services[splits[i].service->number]) !=
                 BALANCE_NONE)
             return splits[i].service;
     uint64_t at = split_position(exchange, query, client_ip);

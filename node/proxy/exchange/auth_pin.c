@@ -29,15 +29,17 @@ void auth_pin_read_response(struct exchange *exchange, const struct http_message
         return;
     upstream_conn->pin.is_challenged = message->status == 401;
     if (connection_auth_in_message(message, HTTP_HEADER_WWW_AUTHENTICATE))
-        pin_set(upstream_conn, &(struct pool_call){.peer = exchange->downstream->peer,
-                                                   .client = exchange->forwarded_client});
+        pin_set(upstream_conn,
+                &(struct connection_request){.peer = exchange->downstream->peer,
+                                             .client = exchange->forwarded_client});
 }
 
 uint32_t auth_pin_endpoint(const struct exchange *exchange,
                            const struct worker_config_service *service)
 {
     return pin_find_endpoint(
-        service, &(struct pool_call){.peer = exchange->downstream->peer,
+        service,
+        &(struct connection_request){.peer = exchange->downstream->peer,
                                      .has_connection_auth = exchange->has_connection_auth,
                                      .client = exchange->forwarded_client});
 }

@@ -15,12 +15,12 @@ static struct slice name_of(const struct exchange *exchange)
 
 static void shorten_deadline(struct exchange *exchange, uint64_t ms)
 {
-    uint64_t due_ms = core_now_ms(exchange->worker) + ms;
+    uint64_t due_ms = worker_now_ms(exchange->worker) + ms;
 
     if (due_ms >= exchange->total_due_ms)
         return;
     exchange->total_due_ms = due_ms;
-    if (!exchange->is_guest) /* otherwise set by peer_relay_in.c */
+    if (!exchange->is_relayed_in) /* otherwise set by peer_relay_in.c */
         exchange->has_client_deadline = true;
 }
 
@@ -30,7 +30,7 @@ static void limit_progress(struct exchange *exchange)
     const struct progress_plan *progress = &exchange->plan->progress;
     const bool has_deadline = exchange->grpc_due_ms != UINT64_MAX;
 
-    if (exchange->is_guest)
+    if (exchange->is_relayed_in)
         return;
     exchange->idle_ms =
         has_deadline && progress->is_idle_default ? 0 : exchange->plan->idle_ms;
@@ -43,11 +43,12 @@ void deadline_header_begin(struct exchange *exchange, const struct http_message 
 {
     uint64_t ms;
 
-    exchange->total_due_ms = core_after(exchange->worker, exchange->plan->timeout_ms);
+    exchange->total_due_ms =
+        worker_deadline_after(exchange->worker, exchange->plan->timeout_ms);
     exchange->grpc_due_ms = UINT64_MAX;
     if (exchange->is_grpc) {
         if (grpc_timeout(message_value(message, HTTP_HEADER_GRPC_TIMEOUT), &ms)) {
-            exchange->grpc_due_ms = core_now_ms(exchange->worker) + ms;
+            exchange->grpc_due_ms = worker_now_ms(exchange->worker) + ms;
             shorten_deadline(exchange, ms);
         }
     } else if (slice_parse_u64(message_value(message, HTTP_HEADER_GW_TIMEOUT_MS), &ms) &&
@@ -61,7 +62,7 @@ void deadline_header_begin(struct exchange *exchange, const struct http_message 
 static uint64_t due_of(const struct exchange *exchange)
 {
     uint32_t per_try_ms = exchange->plan->retry.per_try_ms;
-    uint64_t try_due_ms = core_after(exchange->worker, per_try_ms);
+    uint64_t try_due_ms = worker_deadline_after(exchange->worker, per_try_ms);
 
     /* A stream may outlast the plan's timeouts, which end with the response head. */
     if (exchange->is_grpc)
@@ -80,7 +81,7 @@ bool deadline_header_keep_head(struct exchange *exchange, struct slice head)
     memcpy(copy, head.data, head.size);
     exchange->head = slice_of(copy, head.size);
     exchange->head_end = has_header ? copy + head.size - 2 : NULL; /* the empty line */
-    deadline_header_tell(exchange);
+    deadline_header_write(exchange);
     return true;
 }
 
@@ -101,9 +102,9 @@ bool deadline_header_add(struct exchange *exchange, struct slice line)
     return true;
 }
 
-void deadline_header_tell(struct exchange *exchange)
+void deadline_header_write(struct exchange *exchange)
 {
-    uint64_t now_ms = core_now_ms(exchange->worker), due_ms = due_of(exchange);
+    uint64_t now_ms = worker_now_ms(exchange->worker), due_ms = due_of(exchange);
     uint64_t left_ms = due_ms > now_ms ? due_ms - now_ms : 1; /* 0 could mean no limit */
     char text[GRPC_TIMEOUT_SIZE];
     struct h1_write out;

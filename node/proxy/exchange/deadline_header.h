@@ -21,6 +21,6 @@ bool deadline_header_keep_head(struct exchange *exchange, struct slice head);
  * memory, and the head is unchanged. */
 bool deadline_header_add(struct exchange *exchange, struct slice line);
 /* Writes the deadline header and the end of the head for the attempt that begins now. */
-void deadline_header_tell(struct exchange *exchange);
+void deadline_header_write(struct exchange *exchange);
 
 #endif

@@ -42,7 +42,7 @@ struct downstream_type {
 struct downstream {
     const struct downstream_type *type;
     struct worker *worker;
-    struct peer *peer;         /* of its connection */
+    struct client_info *peer;  /* of its connection */
     struct exchange *exchange; /* in flight, or NULL */
     bool is_blocked;           /* the exchange accepts no more of the body now */
     bool has_unread_body;      /* the last response ended before its request did */

@@ -17,8 +17,8 @@
 #include "node/proxy/upstream/resolve.h"
 #include "node/proxy/upstream/worker_config.h"
 
-#define EXCHANGE_FAILURES 5u /* logged; as many as there may be retries */
-#define EXCHANGE_GATES    2u /* the route's bulkhead, then the service's */
+#define EXCHANGE_FAILURES  5u /* logged; as many as there may be retries */
+#define EXCHANGE_BULKHEADS 2u /* the route's bulkhead, then the service's */
 
 enum exchange_phase {
     PHASE_FREE,
@@ -102,8 +102,8 @@ enum body_stream_result {
 struct exchange {
     struct worker *worker;
     struct downstream *downstream;
-    struct worker_config *serving; /* pinned */
-    const struct plan *plan;       /* NULL: none */
+    struct worker_config *worker_config; /* pinned */
+    const struct plan *plan;             /* NULL: none */
     struct route_counts *route;
     struct exchange *next_free;
     struct arena arena;
@@ -139,7 +139,7 @@ struct exchange {
     uint64_t body_left, body_size, body_limit;
     struct chunked body_chunked;
     struct grpc_messages grpc_messages; /* see body_limit.h */
-    struct body_buffer held;            /* of the body: not sent yet, or kept */
+    struct body_buffer body_buffer;     /* of the body: not sent yet, or kept */
     bool held_is_all;                   /* it has the whole body so far, for a retry */
     bool keep_held;                     /* it is kept after it has been sent */
     bool is_repeatable;                 /* its method is one of `retry` */
@@ -152,7 +152,7 @@ struct exchange {
     uint32_t forwards;        /* Max-Forwards of TRACE and OPTIONS, counted down */
     bool has_forwards;
     struct slice upgrade; /* protocols that go upstream; in the arena */
-    struct block *body_trailers, *answer_trailers; /* see trailers.h; owned */
+    struct block *body_trailers, *response_trailers; /* see trailers.h; owned */
     struct slice body_end; /* what of those goes upstream, once the body is done */
 
     /* See filter.h. */
@@ -170,10 +170,11 @@ struct exchange {
     char *head_end;    /* rewritten by each attempt (deadline_header.h); or NULL */
     struct worker_config_service *service;
     struct affinity affinity;
-    uint64_t forwarded_client; /* see pool_call.client */
+    uint64_t forwarded_client; /* see connection_request.client */
     bool has_connection_auth;  /* NTLM or Negotiate credentials go upstream (pin.h) */
-    struct bulkhead_state *gates[EXCHANGE_GATES]; /* bulkheads in which it has a slot */
-    uint8_t gate_count; /* passed, including those without a limit */
+    struct bulkhead_state
+        *bulkheads[EXCHANGE_BULKHEADS]; /* bulkheads in which it has a slot */
+    uint8_t bulkhead_count;             /* passed, including those without a limit */
     struct bulkhead_state *waits_at;
     struct fair_share_claim claim;
     bool goes_first;    /* in that queue, before the client that holds most slots */
@@ -208,14 +209,14 @@ struct exchange {
         *relay_out_for;       /* reached through another gateway; NULL: not relayed */
     struct slice direct_head; /* the head for a direct attempt */
     char *direct_end;
-    uint8_t told_reason; /* enum reason of the other gateway's local reply */
-    bool is_surplus;     /* this node is overloaded, so another one serves it */
+    uint8_t relay_reason; /* enum reason of the other gateway's local reply */
+    bool is_surplus;      /* this node is overloaded, so another one serves it */
     bool is_counted_surplus;
     /* See peer_relay_in.h. */
-    bool is_guest;                   /* another gateway relays it to this one */
-    uint8_t tier;                    /* its importance; if relayed here, the sender's */
-    struct service_live *hosts;      /* the Service that counts it as relayed */
-    struct health_slot *guest_route; /* of the route that it matched there; may be NULL */
+    bool is_relayed_in; /* another gateway relays it to this one */
+    uint8_t tier;       /* its importance; if relayed here, the sender's */
+    struct service_live *relayed_service; /* the Service that counts it as relayed */
+    struct health_slot *relayed_route; /* of the route that it matched there; may be NULL */
     /* See balancer/breaker_track.h. */
     uint64_t client;
     uint64_t request_class; /* 0: not classified */
@@ -223,11 +224,11 @@ struct exchange {
     uint64_t trial, endpoint_trial, route_trial; /* numbers; 0: none */
     bool was_extra_trial;                        /* at its current Service */
     bool is_admitted;                            /* the next attempt skips the breaker */
-    bool is_booked;                              /* the current attempt is recorded */
+    bool is_recorded;                            /* the current attempt is recorded */
     uint32_t tried[BALANCE_TRIED_MAX];
     uint32_t tried_count;
-    uint8_t place_waits; /* how often it waited for a connection to be free */
-    bool is_placeless;   /* it waits for one now */
+    uint8_t connection_waits; /* how often it waited for a connection to be free */
+    bool awaits_connection;   /* it waits for one now */
     uint32_t endpoint_index;
     struct endpoint *endpoint; /* of the current attempt */
     struct upstream *upstream;
@@ -261,14 +262,14 @@ struct exchange {
 
     /* The response. */
     unsigned status;
-    bool answer_started; /* bytes went to the client */
-    bool answer_done;    /* all of it was received */
+    bool response_started; /* bytes went to the client */
+    bool response_done;    /* all of it was received */
     bool client_chunked;
     bool upstream_ended;   /* in a tunnel: it has closed its side */
     bool hides_length;     /* the body is encoded, so its length changes */
     uint8_t interim_count; /* 1xx of this attempt */
     bool upstream_unclean; /* it sent bytes after the response */
-    uint64_t answer_size;
+    uint64_t response_size;
     bool is_accounted;
     bool is_done_reported;
 
@@ -286,7 +287,7 @@ static inline void exchange_body_ends(struct exchange *exchange)
 static inline bool exchange_excuses_slow_body(const struct exchange *exchange)
 {
     return exchange->phase != PHASE_UPLOAD &&
-           (exchange->expects || exchange->answer_started);
+           (exchange->expects || exchange->response_started);
 }
 /* Changes a header of the response. A filter reserves the entry in `count_headers`. */
 static inline void exchange_add_change(struct exchange *exchange, struct slice name,
@@ -309,7 +310,7 @@ static inline void exchange_count_shed(struct exchange *exchange)
 /* Records progress, which restarts the idle timeout. */
 static inline void exchange_touch(struct exchange *exchange)
 {
-    exchange->active_ms = core_now_ms(exchange->worker);
+    exchange->active_ms = worker_now_ms(exchange->worker);
 }
 
 /* Whether the request is sent through another gateway (forward/peer_relay_out.h). */

@@ -104,7 +104,7 @@ struct filter_type {
     /* The head of the upstream's final response has arrived. True: this filter encodes the
      * body, and gets the next two hooks. Only one filter of a chain may do so. */
     bool (*on_response)(struct filter_ctx *ctx, const struct http_message *response);
-    /* These replace body_stream_answer() and body_stream_answer_end(). */
+    /* These replace body_stream_response() and body_stream_response_end(). */
     enum body_stream_result (*on_response_body)(struct filter_ctx *ctx, struct slice head,
                                                 struct slice *data);
     enum body_stream_result (*on_response_end)(struct filter_ctx *ctx);

@@ -46,16 +46,16 @@ static inline bool grant_begin(struct exchange *exchange, const struct route_que
         exchange->is_raw || exchange->upgrade.size > 0 || exchange->accepts_events;
 
     /* It was admitted by an older configuration, perhaps after the scan for the newest. */
-    if (exchange->serving != exchange->worker->serving)
+    if (exchange->worker_config != exchange->worker->worker_config)
         revocation_request_scan(exchange->worker);
-    return (!may_last && exchange->plan->guard == NULL) ||
+    return (!may_last && exchange->plan->auth == NULL) ||
            grant_keep_target(exchange, query);
 }
 
 static inline struct slice grant_client_ip(const struct exchange *exchange)
 {
     return exchange->forwarded_ip.size > 0 ? exchange->forwarded_ip
-                                           : peer_ip(exchange->downstream->peer);
+                                           : client_info_ip(exchange->downstream->peer);
 }
 
 #endif

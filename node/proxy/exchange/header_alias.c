@@ -30,8 +30,8 @@ static unsigned compare_checked(const struct plan *plan, struct slice name)
 {
     unsigned found = 0;
 
-    if (plan->guard != NULL && plan->guard->auth != NULL)
-        found = compare_auth(plan->guard->auth, name);
+    if (plan->auth != NULL && plan->auth->auth != NULL)
+        found = compare_auth(plan->auth->auth, name);
     for (uint32_t i = 0; i < plan->rate_limit_count; i++)
         found |= compare(name, plan->rate_limits[i].header);
     for (uint32_t i = 0; i < plan->in_flight_count; i++)

@@ -13,7 +13,7 @@ static inline bool header_alias_matters(const struct exchange *exchange)
 {
     const struct plan *plan = exchange->plan;
 
-    return plan->guard != NULL ||
+    return plan->auth != NULL ||
            (plan->request_header_count | plan->rate_limit_count | plan->in_flight_count |
             exchange->match.aliased_count) != 0;
 }

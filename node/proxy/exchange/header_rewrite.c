@@ -22,7 +22,7 @@
 bool header_rewrite_is_trusted(const struct downstream *downstream)
 {
     const struct cidr_set *trusted = downstream->peer->listener->config->trusted_proxies;
-    if (peer_is_relay(downstream->peer))
+    if (client_info_is_relay(downstream->peer))
         return true;
     if (trusted == NULL || trusted->count == 0)
         return false;
@@ -110,7 +110,7 @@ struct slice header_rewrite_client_ip(const struct downstream *downstream,
     struct slice ip = {NULL, 0}, item;
     if (header_rewrite_is_trusted(downstream))
         ip = read_forwarded_ip(downstream, message, address_header(message), &item);
-    return ip.size > 0 ? ip : peer_ip(downstream->peer);
+    return ip.size > 0 ? ip : client_info_ip(downstream->peer);
 }
 
 /* A parameter of the element of Forwarded that describes the client's own request. */
@@ -139,7 +139,7 @@ struct slice header_rewrite_scheme(const struct downstream *downstream,
             slice_equal_nocase(given, SLICE("ws")))
             return SLICE("http");
     }
-    return peer_is_secure(downstream->peer) ? SLICE("https") : SLICE("http");
+    return client_info_is_secure(downstream->peer) ? SLICE("https") : SLICE("http");
 }
 
 struct slice header_rewrite_host(const struct downstream *downstream,
@@ -157,7 +157,7 @@ struct slice header_rewrite_host(const struct downstream *downstream,
     return uri_host_split(given, &parts) ? given : message->host;
 }
 
-bool header_rewrite_is_disguised(struct slice name)
+bool header_rewrite_is_known_alias(struct slice name)
 {
     char lower[32];
     if (name.size > sizeof lower)
@@ -204,7 +204,7 @@ static bool goes_upstream(const struct http_header *header, bool is_trusted,
     case HTTP_HEADER_GW_TIMEOUT_MS: /* see deadline_header.h */
         return false;
     case HTTP_HEADER_X_FORWARDED_CLIENT_CERT:
-        return exchange->is_guest;
+        return exchange->is_relayed_in;
     case HTTP_HEADER_GRPC_TIMEOUT:
         return !exchange->is_grpc;
     case HTTP_HEADER_X_FORWARDED_PREFIX:
@@ -219,7 +219,7 @@ static bool goes_upstream(const struct http_header *header, bool is_trusted,
     default:
         break;
     }
-    if (exchange->is_guest) /* the first gateway has already rewritten it */
+    if (exchange->is_relayed_in) /* the first gateway has already rewritten it */
         return true;
     if (is_forwarding(header->id))
         return false;
@@ -230,7 +230,7 @@ static bool goes_upstream(const struct http_header *header, bool is_trusted,
     const bool is_unusual = (header->flags & HTTP_HEADER_UNDERSCORE) != 0 ||
                             ((header->name.data[0] | 0x20) == 'x' &&
                              slice_find_byte(header->name, '.') != SIZE_MAX);
-    return !(is_unusual && header_rewrite_is_disguised(header->name)) &&
+    return !(is_unusual && header_rewrite_is_known_alias(header->name)) &&
            !(header_alias_matters(exchange) &&
              header_alias_is_dropped(exchange, header->name));
 }
@@ -293,7 +293,7 @@ static void write_forwarded_x(struct h1_write *out, const struct plan *plan,
     const struct slice host = header_rewrite_host(downstream, message, is_trusted);
 
     write_list(out, plan, SLICE("x-forwarded-for"), message, is_trusted, reported_ip,
-               peer_ip(downstream->peer));
+               client_info_ip(downstream->peer));
     write_ours(out, plan, SLICE("x-forwarded-proto"), scheme);
     write_ours(out, plan, SLICE("x-forwarded-host"), host);
     if (is_ours(plan, SLICE("x-forwarded-port")))
@@ -338,8 +338,9 @@ static void write_forwarded_rfc7239(struct h1_write *out, const struct plan *pla
         reported =
             print_element(first, reported_ip,
                           header_rewrite_host(downstream, message, is_trusted), scheme);
-    write_list(out, plan, SLICE("forwarded"), message, is_trusted, reported,
-               print_element(ours, peer_ip(downstream->peer), message->host, scheme));
+    write_list(
+        out, plan, SLICE("forwarded"), message, is_trusted, reported,
+        print_element(ours, client_info_ip(downstream->peer), message->host, scheme));
 }
 
 static void write_trace(struct h1_write *out, const struct plan *plan,
@@ -378,9 +379,10 @@ void header_rewrite_request(struct h1_write *out, const struct exchange *exchang
             continue;
         h1_write_header(out, header->name, header->value);
     }
-    struct slice reported_ip = slice_equal(vars->client_ip, peer_ip(downstream->peer))
-                                   ? (struct slice){NULL, 0}
-                                   : vars->client_ip;
+    struct slice reported_ip =
+        slice_equal(vars->client_ip, client_info_ip(downstream->peer))
+            ? (struct slice){NULL, 0}
+            : vars->client_ip;
     if (config->forwarded_x)
         write_forwarded_x(out, plan, downstream, message, is_trusted, reported_ip);
     if (writes_prefix(exchange)) {
@@ -391,7 +393,7 @@ void header_rewrite_request(struct h1_write *out, const struct exchange *exchang
     }
     if (config->forwarded_rfc7239)
         write_forwarded_rfc7239(out, plan, downstream, message, is_trusted, reported_ip);
-    if (downstream->peer->client_cert != NULL && !exchange->is_guest &&
+    if (downstream->peer->client_cert != NULL && !exchange->is_relayed_in &&
         is_ours(plan, SLICE("x-forwarded-client-cert")))
         h1_write_header_checked(out, SLICE("x-forwarded-client-cert"),
                                 downstream->peer->client_cert->header);
@@ -436,8 +438,8 @@ static bool response_is_changed(const struct exchange *exchange, struct slice na
     return false;
 }
 
-void header_rewrite_ours(struct h1_write *out, const struct exchange *exchange,
-                         struct slice name, struct slice value)
+void header_rewrite_add_own(struct h1_write *out, const struct exchange *exchange,
+                            struct slice name, struct slice value)
 {
     if (exchange->change_count == 0 || !response_is_changed(exchange, name))
         h1_write_header(out, name, value);
@@ -504,7 +506,7 @@ void header_rewrite_switch(struct h1_write *out, const struct exchange *exchange
     h1_write_status_line(out, message->status, message->reason);
     write_changed(out, exchange, message);
     affinity_write(out, exchange);
-    header_rewrite_ours(out, exchange, SLICE("x-request-id"), exchange->request_id);
+    header_rewrite_add_own(out, exchange, SLICE("x-request-id"), exchange->request_id);
     h1_write_literal(out, "connection: upgrade\r\n");
     h1_write_header(out, SLICE("upgrade"), message_value(message, HTTP_HEADER_UPGRADE));
     h1_write_end(out);
@@ -521,8 +523,8 @@ static struct slice response_request_id(const struct exchange *exchange,
     return exchange->request_id;
 }
 
-void header_rewrite_answer(struct h1_write *out, struct exchange *exchange,
-                           const struct http_message *message)
+void header_rewrite_response(struct h1_write *out, struct exchange *exchange,
+                             const struct http_message *message)
 {
     struct worker *worker = exchange->worker;
     h1_write_status_line(out, message->status, message->reason);
@@ -532,10 +534,10 @@ void header_rewrite_answer(struct h1_write *out, struct exchange *exchange,
         filter_chain_write_headers(exchange, out, message);
     write_framing(out, exchange, message);
     if (message_header(message, HTTP_HEADER_DATE) == NULL)
-        header_rewrite_ours(out, exchange, SLICE("date"),
-                            http_date_at(&worker->date, core_wall_ms(worker)));
-    header_rewrite_ours(out, exchange, SLICE("x-request-id"),
-                        response_request_id(exchange, message));
+        header_rewrite_add_own(out, exchange, SLICE("date"),
+                               http_date_at(&worker->date, worker_wall_ms(worker)));
+    header_rewrite_add_own(out, exchange, SLICE("x-request-id"),
+                           response_request_id(exchange, message));
     if (exchange_decide_close(exchange))
         h1_write_literal(out, "connection: close\r\n");
     else if (exchange->minor == 0)

@@ -18,23 +18,23 @@ struct slice header_rewrite_scheme(const struct downstream *downstream,
 struct slice header_rewrite_host(const struct downstream *downstream,
                                  const struct http_message *message, bool is_trusted);
 /* Whether `name` is another spelling of a known header, such as "X_Forwarded_For". */
-bool header_rewrite_is_disguised(struct slice name);
+bool header_rewrite_is_known_alias(struct slice name);
 /* Whether the configuration sets or removes the header, so that the received one is
  * dropped. */
 bool header_rewrite_is_changed(const struct exchange *exchange, struct slice name,
                                bool is_request);
 /* Writes one of the gateway's own response headers, unless the configuration sets or
  * removes it. */
-void header_rewrite_ours(struct h1_write *out, const struct exchange *exchange,
-                         struct slice name, struct slice value);
+void header_rewrite_add_own(struct h1_write *out, const struct exchange *exchange,
+                            struct slice name, struct slice value);
 /* Writes the request head for the upstream, with this target and Host. Check
  * out->failed. */
 void header_rewrite_request(struct h1_write *out, const struct exchange *exchange,
                             const struct http_message *message, struct slice target,
                             struct slice host, struct template_vars *vars);
 /* Writes the response head for the client, with the exchange's framing. */
-void header_rewrite_answer(struct h1_write *out, struct exchange *exchange,
-                           const struct http_message *message);
+void header_rewrite_response(struct h1_write *out, struct exchange *exchange,
+                             const struct http_message *message);
 
 /* Writes the head of a 101 response. */
 void header_rewrite_switch(struct h1_write *out, const struct exchange *exchange,

@@ -20,7 +20,7 @@ bool identity_headers_is_ours(const struct exchange *exchange, struct slice name
 {
     return fields_same_cgi_name(name, SLICE("x-consumer")) ||
            fields_same_cgi_name(name, SLICE("x-consumer-groups")) ||
-           is_listed(runtime_config_settings(exchange->serving->runtime), name);
+           is_listed(runtime_config_settings(exchange->worker_config->runtime), name);
 }
 
 static bool is_named(const struct slice *names, unsigned count, struct slice name)
@@ -73,7 +73,7 @@ static bool has_identity_header(const struct exchange *exchange,
                                 const struct http_message *message)
 {
     const struct runtime_config_settings *settings =
-        runtime_config_settings(exchange->serving->runtime);
+        runtime_config_settings(exchange->worker_config->runtime);
 
     if (message->first[HTTP_HEADER_X_CONSUMER] != 0 ||
         message->first[HTTP_HEADER_X_CONSUMER_GROUPS] != 0)
@@ -85,8 +85,8 @@ static bool has_identity_header(const struct exchange *exchange,
     return false;
 }
 
-const struct http_message *identity_headers_cleanse(struct exchange *exchange,
-                                                    const struct http_message *message)
+const struct http_message *identity_headers_strip(struct exchange *exchange,
+                                                  const struct http_message *message)
 {
     if (!has_identity_header(exchange, message))
         return message;

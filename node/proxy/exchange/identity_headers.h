@@ -13,8 +13,8 @@
 bool identity_headers_is_ours(const struct exchange *exchange, struct slice name);
 /* Returns the message without identity headers: the message itself, or a copy in the
  * exchange's arena. NULL: out of memory. */
-const struct http_message *identity_headers_cleanse(struct exchange *exchange,
-                                                    const struct http_message *message);
+const struct http_message *identity_headers_strip(struct exchange *exchange,
+                                                  const struct http_message *message);
 /* Returns a copy in the arena, without the named headers and with capacity for `more`.
  * NULL: out of memory, or too many headers. */
 struct http_message *identity_headers_copy(struct exchange *exchange,

@@ -50,7 +50,7 @@ void limit_cause_report(struct exchange *exchange)
 {
     struct worker *worker = exchange->worker;
 
-    if (exchange->reason == exchange->told_reason) /* the limit of another gateway */
+    if (exchange->reason == exchange->relay_reason) /* the limit of another gateway */
         return;
     switch (exchange->reason) {
     case REASON_BODY_TOO_LARGE:

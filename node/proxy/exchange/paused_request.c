@@ -53,10 +53,10 @@ struct paused_request *paused_request_keep(const struct filter_ctx *ctx, uint32_
             return NULL;
         paused->query.message = &paused->message;
     }
-    if (query->shown != NULL) {
-        if (!paused_request_copy_head(arena, query->shown, &paused->shown))
+    if (query->original_message != NULL) {
+        if (!paused_request_copy_head(arena, query->original_message, &paused->shown))
             return NULL;
-        paused->query.shown = &paused->shown;
+        paused->query.original_message = &paused->shown;
     }
     paused->vars.query = &paused->query;
     struct slice *texts[] = {&paused->query.host, &paused->query.path,

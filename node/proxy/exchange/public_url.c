@@ -22,7 +22,7 @@ uint16_t public_url_port(const struct downstream *downstream,
                          const struct http_message *message, bool is_trusted,
                          struct slice host, struct slice scheme)
 {
-    const struct peer *peer = downstream->peer;
+    const struct client_info *peer = downstream->peer;
     uint16_t port = 0;
 
     if (is_trusted)

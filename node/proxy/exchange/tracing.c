@@ -44,14 +44,15 @@ void tracing_stop(struct worker *worker)
 
 void tracing_sweep(struct worker *worker)
 {
-    worker->tracing.untrusted_left = (uint32_t)worker_share(worker, TRACING_WISHES);
+    worker->tracing.untrusted_left =
+        (uint32_t)worker_share(worker, TRACING_UNTRUSTED_PER_SECOND);
 }
 
 /* ---- incoming trace context ---- */
 
 static const struct runtime_config_settings *settings_of(const struct exchange *exchange)
 {
-    return runtime_config_settings(exchange->serving->runtime);
+    return runtime_config_settings(exchange->worker_config->runtime);
 }
 
 /* Joins the tracestate lines into one list (W3C Trace Context §3.3.1.1). An invalid list
@@ -99,7 +100,7 @@ static bool continue_trace(struct exchange *exchange, struct trace *trace,
     const struct http_header *header = message_header(message, HTTP_HEADER_TRACEPARENT);
 
     if (header == NULL || message_find(message, SLICE("traceparent"), header) != NULL ||
-        (!settings_of(exchange)->trace_honours && !exchange->is_guest) ||
+        (!settings_of(exchange)->trace_honours && !exchange->is_relayed_in) ||
         !trace_context_parse(header->value, &trace->context))
         return false;
     memcpy(trace->parent, trace->context.span, sizeof trace->parent);
@@ -112,37 +113,37 @@ static bool continue_trace(struct exchange *exchange, struct trace *trace,
 
 /* ---- attributes ---- */
 
-static void begin_attribute(struct emit *emit, const char *key, const char *type)
+static void begin_attribute(struct json_writer *writer, const char *key, const char *type)
 {
-    emit_object(emit);
-    emit_key(emit, "key");
-    emit_cstring(emit, key);
-    emit_key(emit, "value");
-    emit_object(emit);
-    emit_key(emit, type);
+    json_write_object(writer);
+    json_write_key(writer, "key");
+    json_write_cstring(writer, key);
+    json_write_key(writer, "value");
+    json_write_object(writer);
+    json_write_key(writer, type);
 }
 
-static void end_attribute(struct emit *emit)
+static void end_attribute(struct json_writer *writer)
 {
-    emit_object_end(emit);
-    emit_object_end(emit);
+    json_write_object_end(writer);
+    json_write_object_end(writer);
 }
 
 /* Omits the attribute if the value is empty. */
-static void put(struct emit *emit, const char *key, struct slice value)
+static void put(struct json_writer *writer, const char *key, struct slice value)
 {
     if (value.size == 0)
         return;
-    begin_attribute(emit, key, "stringValue");
-    emit_string(emit, slice_sub(value, 0, VALUE_BYTES));
-    end_attribute(emit);
+    begin_attribute(writer, key, "stringValue");
+    json_write_string(writer, slice_sub(value, 0, VALUE_BYTES));
+    end_attribute(writer);
 }
 
-static void put_number(struct emit *emit, const char *key, uint64_t value)
+static void put_number(struct json_writer *writer, const char *key, uint64_t value)
 {
-    begin_attribute(emit, key, "intValue");
-    emit_u64_string(emit, value);
-    end_attribute(emit);
+    begin_attribute(writer, key, "intValue");
+    json_write_u64_string(writer, value);
+    end_attribute(writer);
 }
 
 /* Unknown methods share one name, because a client could otherwise create any number. */
@@ -160,7 +161,7 @@ static struct slice version_of(const struct exchange *exchange)
                                                          : SLICE("1.1");
 }
 
-static void put_server(struct emit *emit, const struct exchange *exchange,
+static void put_server(struct json_writer *writer, const struct exchange *exchange,
                        struct slice host)
 {
     size_t end = host.size;
@@ -170,8 +171,8 @@ static void put_server(struct emit *emit, const struct exchange *exchange,
         end--;
     bool has_port = end > 0 && end < host.size && host.data[end - 1] == ':' &&
                     slice_parse_u64(slice_from(host, end), &port);
-    put(emit, "server.address", has_port ? slice_sub(host, 0, end - 1) : host);
-    put_number(emit, "server.port",
+    put(writer, "server.address", has_port ? slice_sub(host, 0, end - 1) : host);
+    put_number(writer, "server.port",
                has_port ? port : exchange->downstream->peer->listener->port);
 }
 
@@ -181,39 +182,40 @@ static void format_request(struct exchange *exchange, const struct http_message 
     const struct downstream *downstream = exchange->downstream;
     struct buffer *text = &exchange->worker->tracing.span;
     char query[VALUE_BYTES];
-    struct emit emit;
+    struct json_writer writer;
 
     buffer_reset(text);
-    emit_init(&emit, text, false);
-    emit_array(&emit);
-    put(&emit, "http.request.method", method_of(exchange));
+    json_writer_init(&writer, text, false);
+    json_write_array(&writer);
+    put(&writer, "http.request.method", method_of(exchange));
     if (exchange->method == HTTP_METHOD_OTHER)
-        put(&emit, "http.request.method_original", message->method_name);
-    put(&emit, "url.scheme", header_rewrite_scheme(downstream, message));
-    put(&emit, "url.path", message->path);
-    put(&emit, "url.query",
+        put(&writer, "http.request.method_original", message->method_name);
+    put(&writer, "url.scheme", header_rewrite_scheme(downstream, message));
+    put(&writer, "url.path", message->path);
+    put(&writer, "url.query",
         redact_query(settings_of(exchange), message->query, query, sizeof query));
-    put_server(&emit, exchange, message->host);
-    put(&emit, "client.address", header_rewrite_client_ip(downstream, message));
-    put(&emit, "network.peer.address", peer_ip(downstream->peer));
-    put_number(&emit, "network.peer.port", downstream->peer->port);
-    put(&emit, "network.protocol.version", version_of(exchange));
-    put(&emit, "user_agent.original", message_value(message, HTTP_HEADER_USER_AGENT));
+    put_server(&writer, exchange, message->host);
+    put(&writer, "client.address", header_rewrite_client_ip(downstream, message));
+    put(&writer, "network.peer.address", client_info_ip(downstream->peer));
+    put_number(&writer, "network.peer.port", downstream->peer->port);
+    put(&writer, "network.protocol.version", version_of(exchange));
+    put(&writer, "user_agent.original", message_value(message, HTTP_HEADER_USER_AGENT));
     if (!text->failed) /* without the bracket: more follow at the end */
-        exchange->trace->asked =
+        exchange->trace->request_attributes =
             arena_copy(&exchange->arena, slice_from(buffer_slice(text), 1));
 }
 
 /* ---- spans ---- */
 
-static void put_id(struct emit *emit, const char *key, const char *id, size_t size)
+static void put_id(struct json_writer *writer, const char *key, const char *id, size_t size)
 {
-    emit_key(emit, key);
-    emit_string(emit, slice_of(id, size));
+    json_write_key(writer, key);
+    json_write_string(writer, slice_of(id, size));
 }
 
-static void begin_span(struct emit *emit, struct exchange *exchange, const char *id,
-                       const char *parent, enum span_kind kind, struct slice route)
+static void begin_span(struct json_writer *writer, struct exchange *exchange,
+                       const char *id, const char *parent, enum span_kind kind,
+                       struct slice route)
 {
     const struct trace *trace = exchange->trace;
     struct slice method =
@@ -221,54 +223,56 @@ static void begin_span(struct emit *emit, struct exchange *exchange, const char 
     char name[256];
 
     buffer_reset(&exchange->worker->tracing.span);
-    emit_init(emit, &exchange->worker->tracing.span, false);
-    emit_object(emit);
-    put_id(emit, "traceId", trace->context.trace, TRACE_ID_SIZE);
-    put_id(emit, "spanId", id, TRACE_SPAN_SIZE);
+    json_writer_init(writer, &exchange->worker->tracing.span, false);
+    json_write_object(writer);
+    put_id(writer, "traceId", trace->context.trace, TRACE_ID_SIZE);
+    put_id(writer, "spanId", id, TRACE_SPAN_SIZE);
     if (parent != NULL)
-        put_id(emit, "parentSpanId", parent, TRACE_SPAN_SIZE);
+        put_id(writer, "parentSpanId", parent, TRACE_SPAN_SIZE);
     if (trace->state.size > 0)
-        emit_text(emit, "traceState", trace->state);
+        json_write_text(writer, "traceState", trace->state);
     int size = snprintf(name, sizeof name, route.size > 0 ? "%.*s %.*s" : "%.*s%.*s",
                         SLICE_ARG(method), SLICE_ARG(route));
-    emit_text(emit, "name",
-              slice_of(name, size < (int)sizeof name ? (size_t)size : sizeof name - 1));
-    emit_key(emit, "kind");
-    emit_u64(emit, kind);
+    json_write_text(
+        writer, "name",
+        slice_of(name, size < (int)sizeof name ? (size_t)size : sizeof name - 1));
+    json_write_key(writer, "kind");
+    json_write_u64(writer, kind);
 }
 
-static void put_times(struct emit *emit, const struct trace *trace, uint64_t begun_us)
+static void put_times(struct json_writer *writer, const struct trace *trace,
+                      uint64_t begun_us)
 {
-    emit_key(emit, "startTimeUnixNano");
-    emit_u64_string(emit, (begun_us + trace->wall_us) * 1000);
-    emit_key(emit, "endTimeUnixNano");
-    emit_u64_string(emit, (time_monotonic_us() + trace->wall_us) * 1000);
+    json_write_key(writer, "startTimeUnixNano");
+    json_write_u64_string(writer, (begun_us + trace->wall_us) * 1000);
+    json_write_key(writer, "endTimeUnixNano");
+    json_write_u64_string(writer, (time_monotonic_us() + trace->wall_us) * 1000);
 }
 
-static void end_span(struct emit *emit, struct worker *worker, bool has_failed)
+static void end_span(struct json_writer *writer, struct worker *worker, bool has_failed)
 {
-    emit_array_end(emit);
+    json_write_array_end(writer);
     if (has_failed) {
-        emit_key(emit, "status");
-        emit_object(emit);
-        emit_key(emit, "code");
-        emit_u64(emit, STATUS_ERROR);
-        emit_object_end(emit);
+        json_write_key(writer, "status");
+        json_write_object(writer);
+        json_write_key(writer, "code");
+        json_write_u64(writer, STATUS_ERROR);
+        json_write_object_end(writer);
     }
-    emit_object_end(emit);
+    json_write_object_end(writer);
     buffer_append(&worker->tracing.span, ",\n", 2);
     if (worker->tracing.span.failed || !spans_put(worker->tracing.spans, worker->number,
                                                   buffer_slice(&worker->tracing.span)))
         metric_add(worker->tracing.dropped, 1);
 }
 
-static void put_failure(struct emit *emit, unsigned status, struct slice word)
+static void put_failure(struct json_writer *writer, unsigned status, struct slice word)
 {
     char text[16];
 
     if (word.size == 0)
         word = slice_of(text, (size_t)snprintf(text, sizeof text, "%u", status));
-    put(emit, "error.type", word);
+    put(writer, "error.type", word);
 }
 
 /* ---- an exchange ---- */
@@ -279,9 +283,9 @@ static void decide_sampling(struct exchange *exchange, const struct http_message
     struct trace *trace = exchange->trace;
 
     if (!trace->is_settled)
-        trace->is_sampled = trace_chance_is_within(trace->chance, share);
+        trace->is_sampled = trace_randomness_is_within(trace->randomness, share);
     trace->context.flags = trace->is_sampled ? TRACE_FLAG_SAMPLED : 0;
-    if (trace->is_sampled && trace->asked.size == 0)
+    if (trace->is_sampled && trace->request_attributes.size == 0)
         format_request(exchange, message);
 }
 
@@ -296,13 +300,13 @@ void tracing_begin(struct exchange *exchange, const struct http_message *message
     if (trace == NULL)
         return;
     exchange->trace = trace;
-    trace->wall_us = core_wall_ms(worker) * 1000 - exchange->started_us;
+    trace->wall_us = worker_wall_ms(worker) * 1000 - exchange->started_us;
     if (!continue_trace(exchange, trace, message)) {
         trace_id_write(rng_next(&worker->rng), trace->context.trace);
         trace_id_write(rng_next(&worker->rng), trace->context.trace + TRACE_SPAN_SIZE);
-        trace->chance = trace_context_chance(&trace->context);
+        trace->randomness = trace_context_randomness(&trace->context);
     } else if (!trace->is_settled) { /* an untrusted client also chose the ID */
-        trace->chance = rng_next(&worker->rng) >> 8;
+        trace->randomness = rng_next(&worker->rng) >> 8;
     }
     trace_id_write(rng_next(&worker->rng), trace->context.span);
     decide_sampling(exchange, message, settings->trace_sample);
@@ -320,28 +324,28 @@ void tracing_end(struct exchange *exchange)
     const struct trace *trace = exchange->trace;
     const struct plan *plan = exchange->plan;
     const struct slice none = {NULL, 0};
-    struct emit emit;
+    struct json_writer writer;
 
-    if (trace == NULL || !trace->is_sampled || trace->asked.size == 0)
+    if (trace == NULL || !trace->is_sampled || trace->request_attributes.size == 0)
         return;
     struct slice reason = reason_text((enum reason)exchange->reason)->word;
     bool has_failed = exchange->status >= 500 || exchange->status == 499;
-    begin_span(&emit, exchange, trace->context.span,
+    begin_span(&writer, exchange, trace->context.span,
                trace->has_parent ? trace->parent : NULL, SPAN_SERVER,
                plan == NULL ? none : plan->path_pattern);
-    put_times(&emit, trace, exchange->started_us);
-    emit_key(&emit, "attributes");
-    emit_array(&emit);
-    emit_raw(&emit, trace->asked);
-    put_number(&emit, "http.response.status_code", exchange->status);
+    put_times(&writer, trace, exchange->started_us);
+    json_write_key(&writer, "attributes");
+    json_write_array(&writer);
+    json_write_raw(&writer, trace->request_attributes);
+    put_number(&writer, "http.response.status_code", exchange->status);
     if (has_failed || reason.size > 0)
-        put_failure(&emit, exchange->status, reason);
-    put(&emit, "gw.request_id", exchange->request_id);
+        put_failure(&writer, exchange->status, reason);
+    put(&writer, "gw.request_id", exchange->request_id);
     if (plan != NULL) {
-        put(&emit, "http.route", plan->path_pattern);
-        put(&emit, "gw.route", plan->route);
+        put(&writer, "http.route", plan->path_pattern);
+        put(&writer, "gw.route", plan->route);
     }
-    end_span(&emit, exchange->worker, has_failed);
+    end_span(&writer, exchange->worker, has_failed);
 }
 
 /* ---- an attempt ---- */
@@ -356,7 +360,7 @@ struct attempt_span tracing_attempt(struct exchange *exchange)
                                  .number = trace->attempts++};
 }
 
-void tracing_tell(struct exchange *exchange, const struct attempt_span *span)
+void tracing_write_parent(struct exchange *exchange, const struct attempt_span *span)
 {
     /* A policy may set or remove the header. */
     if (span->id == 0 || header_rewrite_is_changed(exchange, SLICE("traceparent"), true))
@@ -369,7 +373,7 @@ void tracing_tell(struct exchange *exchange, const struct attempt_span *span)
 }
 
 /* Writes the attempt's URL without the query, which may contain secrets. */
-static void put_url(struct emit *emit, const struct exchange *exchange,
+static void put_url(struct json_writer *writer, const struct exchange *exchange,
                     const struct target_service *service,
                     const struct target_endpoint *endpoint)
 {
@@ -383,7 +387,7 @@ static void put_url(struct emit *emit, const struct exchange *exchange,
         snprintf(url, sizeof url, "%s://%s%.*s", service->tls != NULL ? "https" : "http",
                  endpoint_name_authority(endpoint, endpoint->port, authority).data,
                  SLICE_ARG(target));
-    put(emit, "url.full",
+    put(writer, "url.full",
         slice_of(url, size < (int)sizeof url ? (size_t)size : sizeof url - 1));
 }
 
@@ -397,34 +401,34 @@ void tracing_attempt_end(struct exchange *exchange, const struct attempt_span *s
         end->outcome == OUTCOME_SUCCESS || end->outcome == OUTCOME_ERROR_STATUS;
     bool has_failed = !has_response || end->status >= 400;
     char id[TRACE_SPAN_SIZE];
-    struct emit emit;
+    struct json_writer writer;
 
     if (span->id == 0 || exchange->trace == NULL)
         return;
     trace_id_write(span->id, id);
-    begin_span(&emit, exchange, id, exchange->trace->context.span, SPAN_CLIENT, none);
-    put_times(&emit, exchange->trace, end->begun_us);
-    emit_key(&emit, "attributes");
-    emit_array(&emit);
-    put(&emit, "http.request.method", method_of(exchange));
-    put_url(&emit, exchange, service, endpoint);
-    put(&emit, "server.address", endpoint->host);
+    begin_span(&writer, exchange, id, exchange->trace->context.span, SPAN_CLIENT, none);
+    put_times(&writer, exchange->trace, end->begun_us);
+    json_write_key(&writer, "attributes");
+    json_write_array(&writer);
+    put(&writer, "http.request.method", method_of(exchange));
+    put_url(&writer, exchange, service, endpoint);
+    put(&writer, "server.address", endpoint->host);
     if (endpoint->port != 0)
-        put_number(&emit, "server.port", endpoint->port);
+        put_number(&writer, "server.port", endpoint->port);
     if (end->status != 0)
-        put_number(&emit, "http.response.status_code", end->status);
+        put_number(&writer, "http.response.status_code", end->status);
     if (span->number > 0)
-        put_number(&emit, "http.request.resend_count", span->number);
+        put_number(&writer, "http.request.resend_count", span->number);
     if (has_failed)
-        put_failure(&emit, end->status, has_response ? none : outcome_word(end->outcome));
-    put(&emit, "gw.service", service->name);
-    put(&emit, "gw.endpoint", endpoint->name);
-    put(&emit, "gw.region", endpoint->region);
+        put_failure(&writer, end->status, has_response ? none : outcome_name(end->outcome));
+    put(&writer, "gw.service", service->name);
+    put(&writer, "gw.endpoint", endpoint->name);
+    put(&writer, "gw.region", endpoint->region);
     const uint32_t share = health_slot_share(service->health_state);
     if (!exchange_is_relayed_out(exchange))
-        put(&emit, "gw.breaker",
+        put(&writer, "gw.breaker",
             share == HEALTH_STATE_ALL ? SLICE("closed")
             : share == 0              ? SLICE("open")
                                       : SLICE("recovering"));
-    end_span(&emit, exchange->worker, has_failed);
+    end_span(&writer, exchange->worker, has_failed);
 }

@@ -17,24 +17,24 @@
 
 /* How many requests from untrusted clients may force sampling, per second and node. Beyond
  * that, the sample rate applies to them as to any request. */
-#define TRACING_WISHES 1000u
+#define TRACING_UNTRUSTED_PER_SECOND 1000u
 
 struct trace {
     struct trace_context context; /* its span is the exchange's own */
     char parent[TRACE_SPAN_SIZE];
-    bool has_parent;    /* false: the trace begins here */
-    bool is_settled;    /* the client's flag decided sampling */
-    bool is_sampled;    /* its spans are exported */
-    uint8_t attempts;   /* so far */
-    uint64_t chance;    /* compared with the sample rate */
-    uint64_t wall_us;   /* wall clock minus monotonic clock */
-    struct slice state; /* tracestate, as received */
-    struct slice asked; /* attributes of the request; empty: not written yet */
+    bool has_parent;                 /* false: the trace begins here */
+    bool is_settled;                 /* the client's flag decided sampling */
+    bool is_sampled;                 /* its spans are exported */
+    uint8_t attempts;                /* so far */
+    uint64_t randomness;             /* compared with the sample rate */
+    uint64_t wall_us;                /* wall clock minus monotonic clock */
+    struct slice state;              /* tracestate, as received */
+    struct slice request_attributes; /* attributes of the request; empty: not written yet */
 };
 
 void tracing_start(struct worker *worker, struct metrics *metrics);
 void tracing_stop(struct worker *worker);
-/* Refills the allowance of TRACING_WISHES. Called once a second. */
+/* Refills the allowance of TRACING_UNTRUSTED_PER_SECOND. Called once a second. */
 void tracing_sweep(struct worker *worker);
 
 /* Called when the request head has arrived. */
@@ -47,7 +47,7 @@ void tracing_end(struct exchange *exchange);
 /* Begins the span of an attempt. Its id is 0 if the request is not sampled. */
 struct attempt_span tracing_attempt(struct exchange *exchange);
 /* Writes the span's id into traceparent in the upstream head. Call it before sending. */
-void tracing_tell(struct exchange *exchange, const struct attempt_span *span);
+void tracing_write_parent(struct exchange *exchange, const struct attempt_span *span);
 struct attempt_end {
     uint32_t endpoint_index;
     uint64_t begun_us;

@@ -38,7 +38,7 @@ static bool may_pass(const struct exchange *exchange, struct slice name, bool is
                        header_alias_is_checked(exchange->plan, name) ||
                        header_alias_is_dropped(exchange, name)))
         return false;
-    return !header_rewrite_is_disguised(name) &&
+    return !header_rewrite_is_known_alias(name) &&
            !header_rewrite_is_changed(exchange, name, is_request);
 }
 

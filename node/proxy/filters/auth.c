@@ -81,7 +81,8 @@ bool auth_cache_get(struct worker *worker, const uint8_t hash[AUTH_HASH],
 {
     const struct cached_decision *entry = cache_entry_of(worker, hash);
 
-    if (entry->until_ms <= core_now_ms(worker) || memcmp(entry->hash, hash, AUTH_HASH) != 0)
+    if (entry->until_ms <= worker_now_ms(worker) ||
+        memcmp(entry->hash, hash, AUTH_HASH) != 0)
         return false;
     struct slice text = arena_copy(
         arena, slice_of(entry->text, (size_t)entry->header_size + entry->body_size));
@@ -161,7 +162,7 @@ static bool add_claim_headers(struct auth_ctx *auth_ctx, struct http_message *me
     const struct jwt *jwt = auth_ctx->principal.jwt;
 
     for (uint32_t i = 0; jwt != NULL && i < plan->claim_header_count; i++) {
-        const struct scan_value *claim = jwt_claim(jwt, plan->claim_headers[i].name);
+        const struct json_scan_value *claim = jwt_claim(jwt, plan->claim_headers[i].name);
         if (claim == NULL)
             continue;
         struct slice text = jwt_text(claim, ',', &auth_ctx->exchange->arena);
@@ -207,7 +208,7 @@ static bool rewrite_for_upstream(struct auth_ctx *auth_ctx)
     if (message == NULL)
         return false;
     if (auth_ctx->removed_header_count > 0)
-        auth_ctx->query->shown = auth_ctx->query->message;
+        auth_ctx->query->original_message = auth_ctx->query->message;
     auth_ctx->query->message = message;
     message->query = auth_ctx->query->query;
     if (!add_claim_headers(auth_ctx, message) ||
@@ -223,7 +224,7 @@ static bool rewrite_for_upstream(struct auth_ctx *auth_ctx)
 /* ---- authorization ---- */
 
 static enum reason refusal_by(const struct authorize_plan *plan,
-                              const struct authorize_call *request,
+                              const struct authorize_request *request,
                               const struct route_query *query)
 {
     const bool normalizes = query->listener != NULL && query->listener->normalizes_paths;
@@ -236,16 +237,16 @@ static enum reason authorize(struct exchange *exchange, const struct route_query
                              const struct principal *principal,
                              const struct template_vars *vars)
 {
-    const struct plan_guard *guard = exchange->plan->guard;
-    const struct authorize_call request = {.method = query->message->method_name,
-                                           .path = query->path,
-                                           .client_ip = vars->client_ip,
-                                           .subject = vars->cert_subject,
-                                           .principal = principal,
-                                           .arena = &exchange->arena};
+    const struct plan_auth *auth = exchange->plan->auth;
+    const struct authorize_request request = {.method = query->message->method_name,
+                                              .path = query->path,
+                                              .client_ip = vars->client_ip,
+                                              .subject = vars->cert_subject,
+                                              .principal = principal,
+                                              .arena = &exchange->arena};
 
-    for (uint32_t i = 0; i < guard->authorize_count; i++) {
-        const struct authorize_plan *plan = &guard->authorize[i];
+    for (uint32_t i = 0; i < auth->authorize_count; i++) {
+        const struct authorize_plan *plan = &auth->authorize[i];
         if (authorize_allows(plan, &request))
             continue;
         worker_metrics_refusal(&exchange->worker->counts, plan->name,
@@ -271,18 +272,18 @@ static enum filter_result on_request(struct filter_ctx *ctx)
     struct auth_request *request = ctx->state;
     struct route_query *query = ctx->query;
     struct template_vars *vars = ctx->vars;
-    const struct plan_guard *guard = exchange->plan->guard;
+    const struct plan_auth *auth = exchange->plan->auth;
     struct auth_ctx auth_ctx = {.exchange = exchange,
                                 .arena = &exchange->arena,
                                 .client_cert = exchange->downstream->peer->client_cert,
                                 .detail = &exchange->reason_detail,
-                                .auth = guard->auth,
+                                .auth = auth->auth,
                                 .query = query,
                                 .vars = vars,
-                                .wall_ms = core_wall_ms(exchange->worker)};
+                                .wall_ms = worker_wall_ms(exchange->worker)};
 
     auth_ctx.principal.consumer = vars->consumer;
-    if (guard->auth != NULL) {
+    if (auth->auth != NULL) {
         auth_ctx.principal.consumer = (struct slice){NULL, 0};
         auth_ctx.state = auth_state_of(exchange->worker);
         enum reason reason = authenticate(&auth_ctx);
@@ -292,7 +293,7 @@ static enum filter_result on_request(struct filter_ctx *ctx)
                                       !grant_keep_credentials(exchange, &auth_ctx.valid)))
             reason = REASON_OVERLOADED;
         if (reason == REASON_AUTH_MISSING || reason == REASON_AUTH_INVALID)
-            worker_metrics_refusal(&exchange->worker->counts, guard->auth->name,
+            worker_metrics_refusal(&exchange->worker->counts, auth->auth->name,
                                    reason == REASON_AUTH_MISSING ? REFUSAL_MISSING
                                                                  : REFUSAL_INVALID);
         request->cookies = auth_ctx.cookies;
@@ -334,42 +335,42 @@ static bool uses_certificates(const struct authorize_plan *plan)
     return false;
 }
 
-static enum reason predict(const struct plan_guard *guard, struct dry_run_result *dry_run)
+static enum reason predict(const struct plan_auth *auth, struct dry_run_result *dry_run)
 {
     struct route_query query = *dry_run->query;
     struct slice detail = SLICE("");
     struct auth_ctx auth_ctx = {.arena = dry_run->arena,
                                 .detail = &detail,
-                                .auth = guard->auth,
+                                .auth = auth->auth,
                                 .query = &query,
                                 .wall_ms = dry_run->wall_ms};
-    const struct authorize_call request = {.method = query.message->method_name,
-                                           .path = query.path,
-                                           .client_ip = dry_run->client_ip,
-                                           .principal = &auth_ctx.principal,
-                                           .arena = dry_run->arena};
+    const struct authorize_request request = {.method = query.message->method_name,
+                                              .path = query.path,
+                                              .client_ip = dry_run->client_ip,
+                                              .principal = &auth_ctx.principal,
+                                              .arena = dry_run->arena};
 
-    if (guard->auth != NULL) {
+    if (auth->auth != NULL) {
         auth_ctx.state = state_new();
         enum reason reason = authenticate(&auth_ctx);
         state_free(auth_ctx.state);
-        if (reason == REASON_AUTH_MISSING && guard->auth->cert != NULL)
+        if (reason == REASON_AUTH_MISSING && auth->auth->cert != NULL)
             detail = SLICE("assuming no client certificate");
         if (reason != REASON_NONE) {
             dry_run->by =
-                arena_printf(dry_run->arena, "%.*s%s%.*s", SLICE_ARG(guard->auth->name),
+                arena_printf(dry_run->arena, "%.*s%s%.*s", SLICE_ARG(auth->auth->name),
                              detail.size > 0 ? ", " : "", SLICE_ARG(detail));
             return reason;
         }
         if (auth_ctx.is_pending) {
             dry_run_result_add_condition(
-                dry_run, guard->auth->name,
+                dry_run, auth->auth->name,
                 "authenticates the client and it is authorized (--send)");
             return REASON_NONE;
         }
     }
-    for (uint32_t i = 0; i < guard->authorize_count; i++) {
-        const struct authorize_plan *plan = &guard->authorize[i];
+    for (uint32_t i = 0; i < auth->authorize_count; i++) {
+        const struct authorize_plan *plan = &auth->authorize[i];
         if (plan->is_dry_run)
             continue;
         if (dry_run->client_ip.size == 0 && uses_sources(plan)) {
@@ -388,7 +389,7 @@ static enum reason predict(const struct plan_guard *guard, struct dry_run_result
 
 static enum filter_result explain(struct filter_ctx *ctx)
 {
-    return filter_result_of(ctx, predict(ctx->plan->guard, ctx->dry_run));
+    return filter_result_of(ctx, predict(ctx->plan->auth, ctx->dry_run));
 }
 
 /* ---- the filter ---- */
@@ -418,7 +419,7 @@ static void on_release(struct filter_ctx *ctx)
 
 static bool is_used(const struct plan *plan)
 {
-    return plan->guard != NULL;
+    return plan->auth != NULL;
 }
 
 static void worker_deinit(struct worker *worker, void *state)

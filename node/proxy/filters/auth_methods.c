@@ -252,13 +252,13 @@ static enum jwt_result validate_token(struct auth_ctx *auth_ctx,
 static enum auth_method identify_by_subject(struct auth_ctx *auth_ctx,
                                             const struct jwt *jwt)
 {
-    const struct scan_value *claim = jwt_claim(jwt, SLICE("sub"));
+    const struct json_scan_value *claim = jwt_claim(jwt, SLICE("sub"));
     struct arena *arena = auth_ctx->arena;
     struct principal *principal = &auth_ctx->principal;
 
-    if (claim == NULL || claim->type != SCAN_STRING)
+    if (claim == NULL || claim->type != JSON_SCAN_STRING)
         return AUTH_METHOD_GOOD;
-    struct slice subject = scan_string(claim, arena);
+    struct slice subject = json_scan_string(claim, arena);
     struct slice full =
         arena_printf(arena, "%.*s|%.*s", SLICE_ARG(auth_ctx->auth->jwt->keys->issuer),
                      SLICE_ARG(subject));

@@ -7,7 +7,7 @@
 #include "node/proxy/exchange/filter.h"
 #include "node/proxy/exchange/header_rewrite.h"
 
-static bool is_among(const struct banned *banned, const struct runtime_config *runtime,
+static bool is_among(const struct ban_set *banned, const struct runtime_config *runtime,
                      const uint8_t *ip, bool is_ip6)
 {
     return banned != NULL && cidr_set_has(banned->set, ip, is_ip6) &&
@@ -26,7 +26,7 @@ static bool is_banned(struct exchange *exchange, struct slice client_ip)
     const bool is_peer = client_ip.data == exchange->downstream->peer->ip_text;
     breaker_track_address(exchange, client_ip, exchange->client_ip,
                           &exchange->is_client_ip6);
-    const bool is_out = is_among(worker->banned, exchange->serving->runtime,
+    const bool is_out = is_among(worker->banned, exchange->worker_config->runtime,
                                  exchange->client_ip, exchange->is_client_ip6);
     if (!is_out && !counts)
         return false;
@@ -42,10 +42,10 @@ static enum filter_result throttle(struct filter_ctx *ctx)
 {
     struct exchange *exchange = ctx->exchange;
     const struct anomaly_plan *anomaly = exchange->plan->anomaly;
-    const struct banned *banned = exchange->worker->banned;
+    const struct ban_set *banned = exchange->worker->banned;
 
     if (!exchange->is_watched || banned == NULL ||
-        !is_among(banned->throttled, exchange->serving->runtime, exchange->client_ip,
+        !is_among(banned->throttled, exchange->worker_config->runtime, exchange->client_ip,
                   exchange->is_client_ip6))
         return FILTER_CONTINUE;
     exchange->is_watched = false;
@@ -56,7 +56,7 @@ static enum filter_result throttle(struct filter_ctx *ctx)
 static bool is_banned_on_all_routes(const struct worker_listener *listener,
                                     const uint8_t *ip, bool is_ip6)
 {
-    const struct runtime_config *runtime = listener->worker->serving->runtime;
+    const struct runtime_config *runtime = listener->worker->worker_config->runtime;
     const struct runtime_config_settings *settings = runtime_config_settings(runtime);
 
     if (!is_among(listener->worker->banned, runtime, ip, is_ip6) ||
@@ -68,7 +68,7 @@ static bool is_banned_on_all_routes(const struct worker_listener *listener,
     return true;
 }
 
-bool ban_keeps_out(const struct worker_listener *listener, int fd)
+bool ban_rejects_accept(const struct worker_listener *listener, int fd)
 {
     struct address address;
 
@@ -80,7 +80,7 @@ bool ban_keeps_out(const struct worker_listener *listener, int fd)
            is_banned_on_all_routes(listener, (const uint8_t *)&address.ip4.sin_addr, false);
 }
 
-bool ban_covers_connection(const struct peer *peer)
+bool ban_covers_connection(const struct client_info *peer)
 {
     return is_banned_on_all_routes(peer->listener, peer->ip, peer->is_ip6);
 }
@@ -97,7 +97,7 @@ bool ban_covers_request(const struct exchange *exchange, const struct plan *plan
         (is_peer && header_rewrite_is_trusted(exchange->downstream)))
         return false;
     breaker_track_address(exchange, client_ip, ip, &is_ip6);
-    return is_among(worker->banned, worker->serving->runtime, ip, is_ip6) &&
+    return is_among(worker->banned, worker->worker_config->runtime, ip, is_ip6) &&
            !addresses_allow(plan->ban_exemptions, plan->ban_exemption_count, client_ip);
 }
 
@@ -121,17 +121,18 @@ static void count_status(struct filter_ctx *ctx)
         return;
     for (uint32_t i = 0; i < plan->ban_count; i++)
         if (ban_plan_has(&plan->bans[i], exchange->status) &&
-            !cidr_set_has(runtime_config_settings(exchange->serving->runtime)->never_ban,
-                          exchange->client_ip, exchange->is_client_ip6))
-            failure_table_add(&worker->shared_counters->strikes, &plan->bans[i],
+            !cidr_set_has(
+                runtime_config_settings(exchange->worker_config->runtime)->never_ban,
+                exchange->client_ip, exchange->is_client_ip6))
+            failure_table_add(&worker->shared_counters->failures, &plan->bans[i],
                               exchange->client_ip, exchange->is_client_ip6,
-                              core_now_ms(worker));
+                              worker_now_ms(worker));
 }
 
 /* A relayed request was checked by the gateway that its client is connected to. */
 static enum filter_result on_request(struct filter_ctx *ctx)
 {
-    return !ctx->exchange->is_guest && is_banned(ctx->exchange, ctx->vars->client_ip)
+    return !ctx->exchange->is_relayed_in && is_banned(ctx->exchange, ctx->vars->client_ip)
                ? filter_reject(ctx, REASON_BANNED)
                : FILTER_CONTINUE;
 }

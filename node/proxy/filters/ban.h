@@ -8,11 +8,11 @@
 
 /* Whether a new connection is closed before its handshake: its client is banned, and no
  * route exempts it. */
-bool ban_keeps_out(const struct worker_listener *listener, int fd);
+bool ban_rejects_accept(const struct worker_listener *listener, int fd);
 /* Whether the newest bans apply to an open request that has this plan. */
 bool ban_covers_request(const struct exchange *exchange, const struct plan *plan,
                         struct slice client_ip);
 /* Whether they apply to every request that an open connection could carry. */
-bool ban_covers_connection(const struct peer *peer);
+bool ban_covers_connection(const struct client_info *peer);
 
 #endif

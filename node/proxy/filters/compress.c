@@ -93,7 +93,7 @@ static struct gzip *take(struct worker *worker, struct compress_worker *pool)
         return NULL;
     struct compression *oldest = container_of(link, struct compression, link);
     gzip = oldest->gzip;
-    oldest->position = gzip_tell(gzip);
+    oldest->position = gzip_get_position(gzip);
     oldest->gzip = NULL;
     return gzip;
 }
@@ -182,10 +182,10 @@ static enum conn_result send_chunk(struct exchange *exchange, struct slice *head
         send_vec_piece(&send_vec, bytes);
     send_vec.is_last = is_last;
     if (is_last)
-        send_vec.end = trailers_end(exchange, &exchange->answer_trailers, false);
+        send_vec.end = trailers_end(exchange, &exchange->response_trailers, false);
     if (send_vec_is_empty(&send_vec))
         return CONN_SENT;
-    exchange->answer_started = true;
+    exchange->response_started = true;
     return downstream_send(exchange->downstream, &send_vec);
 }
 
@@ -233,17 +233,17 @@ static enum body_stream_result on_response_body(struct filter_ctx *ctx, struct s
     exchange_touch(exchange);
     do {
         struct slice piece;
-        if (body_stream_answer_piece(exchange, data, &piece) != BODY_STREAM_OK)
+        if (body_stream_response_piece(exchange, data, &piece) != BODY_STREAM_OK)
             return BODY_STREAM_BAD;
-        enum gzip_flush flush = exchange->answer_done ? GZIP_FINISH
-                                : data->size == 0     ? GZIP_FLUSH
-                                                      : GZIP_MORE;
+        enum gzip_flush flush = exchange->response_done ? GZIP_FINISH
+                                : data->size == 0       ? GZIP_FLUSH
+                                                        : GZIP_MORE;
         enum body_stream_result sent = send_all(ctx, &head, piece, flush, &filled);
         if (sent == BODY_STREAM_FAILED)
             return BODY_STREAM_FAILED;
         if (sent == BODY_STREAM_BLOCKED)
             result = BODY_STREAM_BLOCKED;
-    } while (data->size > 0 && !exchange->answer_done);
+    } while (data->size > 0 && !exchange->response_done);
     return result;
 }
 
@@ -252,7 +252,7 @@ static enum body_stream_result on_response_end(struct filter_ctx *ctx)
     struct slice none = {NULL, 0};
     size_t filled = 0;
 
-    ctx->exchange->answer_done = true;
+    ctx->exchange->response_done = true;
     return send_all(ctx, &none, none, GZIP_FINISH, &filled);
 }
 

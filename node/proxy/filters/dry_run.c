@@ -20,7 +20,8 @@ static bool has_invalid_method(struct dry_run_result *prediction)
 {
     struct route_query query = *prediction->query;
 
-    if (request_method_settle(&query, prediction->plan, prediction->arena) != GW_MALFORMED)
+    if (request_method_normalize(&query, prediction->plan, prediction->arena) !=
+        GW_MALFORMED)
         return false;
     prediction->by = SLICE("the method, which must be in upper case");
     return true;

@@ -81,8 +81,9 @@ static enum filter_result on_request(struct filter_ctx *ctx)
 
     release_slot(ctx);
     if (!state->was_delayed && is_chosen(worker, config->delay_share)) {
-        state->was_delayed = in_flight_table_enter(
-            &worker->shared_counters->crowd, config->key, config->max_active, &state->slot);
+        state->was_delayed =
+            in_flight_table_enter(&worker->shared_counters->in_flight, config->key,
+                                  config->max_active, &state->slot);
         exchange->reason_detail =
             state->was_delayed ? config->delayed : config->not_delayed;
         if (state->was_delayed)
@@ -119,9 +120,9 @@ static void describe_delay(struct filter_ctx *ctx, const char *subject)
 
     share_print(config->delay_share, share);
     duration_print(config->delay_ms, duration);
-    dry_run->doubts = arena_printf(dry_run->arena, "%.*s; %.*s delays %s of %s by %s",
-                                   SLICE_ARG(dry_run->doubts), SLICE_ARG(config->name),
-                                   share, subject, duration);
+    dry_run->conditions = arena_printf(dry_run->arena, "%.*s; %.*s delays %s of %s by %s",
+                                       SLICE_ARG(dry_run->conditions),
+                                       SLICE_ARG(config->name), share, subject, duration);
 }
 
 static void describe_timeout(struct dry_run_result *dry_run, uint64_t timeout_ms)
@@ -129,8 +130,8 @@ static void describe_timeout(struct dry_run_result *dry_run, uint64_t timeout_ms
     char timeout[UNIT_TEXT_SIZE];
 
     duration_print(timeout_ms, timeout);
-    dry_run->doubts = arena_printf(dry_run->arena, "%.*s (they time out after %s)",
-                                   SLICE_ARG(dry_run->doubts), timeout);
+    dry_run->conditions = arena_printf(dry_run->arena, "%.*s (they time out after %s)",
+                                       SLICE_ARG(dry_run->conditions), timeout);
 }
 
 static void describe_abort(struct filter_ctx *ctx, const char *subject)
@@ -145,9 +146,9 @@ static void describe_abort(struct filter_ctx *ctx, const char *subject)
                                     ? arena_printf(dry_run->arena, " and aborts %s", share)
                                     : arena_printf(dry_run->arena, "; %.*s aborts %s of %s",
                                                    SLICE_ARG(config->name), share, subject);
-    dry_run->doubts = arena_printf(dry_run->arena, "%.*s%.*s%s%s",
-                                   SLICE_ARG(dry_run->doubts), SLICE_ARG(clause),
-                                   ctx->is_tcp ? "" : " with ", ctx->is_tcp ? "" : status);
+    dry_run->conditions = arena_printf(
+        dry_run->arena, "%.*s%.*s%s%s", SLICE_ARG(dry_run->conditions), SLICE_ARG(clause),
+        ctx->is_tcp ? "" : " with ", ctx->is_tcp ? "" : status);
 }
 
 /* Predicts a timeout or an abort only if its share is 100%, and otherwise states the share.

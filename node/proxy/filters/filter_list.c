@@ -24,7 +24,7 @@
     X(cors) /* its response headers come before those of rate_limit */ \
     X(in_flight)                                                       \
     X(rate_limit)                                                      \
-    X(ration)                                                          \
+    X(region_shed)                                                     \
     /* FILTER_STAGE_UPSTREAM */                                        \
     X(secret_headers)                                                  \
     X(mirror)                                                          \

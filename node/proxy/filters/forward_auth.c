@@ -71,12 +71,12 @@ static bool read_approval(struct forward_auth *forward_auth,
     struct exchange *exchange = forward_auth->exchange;
     struct h1_write out;
 
-    h1_write_init(&out, exchange->worker->head, CORE_HEAD_BYTES);
+    h1_write_init(&out, exchange->worker->head, WORKER_HEAD_BYTES);
     for (uint32_t i = 0; i < forward_auth->plan->take.count; i++)
         write_all_named(&out, message, forward_auth->plan->take.items[i]);
     if (!keep_lines(exchange, &out, &forward_auth->decision.headers))
         return false;
-    h1_write_init(&out, exchange->worker->head, CORE_HEAD_BYTES);
+    h1_write_init(&out, exchange->worker->head, WORKER_HEAD_BYTES);
     if (forward_auth->plan->relays)
         write_all_named(&out, message, SLICE("set-cookie"));
     return keep_lines(exchange, &out, &forward_auth->decision.cookies);
@@ -114,7 +114,7 @@ static bool read_denial(struct forward_auth *forward_auth,
         return true;
     if (is_redirect || message_find(message, SLICE("set-cookie"), NULL) != NULL)
         forward_auth->is_cacheable = false;
-    h1_write_init(&out, forward_auth->exchange->worker->head, CORE_HEAD_BYTES);
+    h1_write_init(&out, forward_auth->exchange->worker->head, WORKER_HEAD_BYTES);
     for (size_t i = 0; i < message->header_count; i++)
         if (goes_to_client(forward_auth->plan, &message->headers[i]))
             h1_write_header(&out, message->headers[i].name, message->headers[i].value);
@@ -188,7 +188,7 @@ static void on_end(struct subrequest *subrequest, enum subrequest_result result)
     if (forward_auth->is_cacheable && result == SUBREQUEST_COMPLETE &&
         forward_auth->decision.state != FORWARD_AUTH_FAILED)
         auth_cache_put(subrequest->worker, forward_auth->hash, &forward_auth->decision,
-                       core_now_ms(subrequest->worker) + forward_auth->plan->cache_ms);
+                       worker_now_ms(subrequest->worker) + forward_auth->plan->cache_ms);
     exchange_resume(forward_auth->exchange);
 }
 
@@ -237,7 +237,7 @@ static bool write_request(struct subrequest *subrequest,
         if (is_default_port)
             host.size = (size_t)(strrchr(text, ':') - text);
     }
-    h1_write_init(&out, subrequest->worker->head, CORE_HEAD_BYTES);
+    h1_write_init(&out, subrequest->worker->head, WORKER_HEAD_BYTES);
     h1_write_request_line(&out, SLICE("GET"), forward_auth->plan->path,
                           (struct slice){NULL, 0});
     h1_write_header(&out, SLICE("host"), host);
@@ -275,7 +275,7 @@ static bool write_fields(struct forward_auth *forward_auth, const struct route_q
     const struct slice path = route_query_sent_path(query); /* as the upstream gets it */
     struct h1_write out;
 
-    h1_write_init(&out, forward_auth->exchange->worker->head, CORE_HEAD_BYTES);
+    h1_write_init(&out, forward_auth->exchange->worker->head, WORKER_HEAD_BYTES);
     h1_write_header(&out, SLICE("x-forwarded-method"), message->method_name);
     h1_write_literal(&out, "x-forwarded-uri: ");
     h1_write_bytes(&out, path.data, path.size);
@@ -297,7 +297,7 @@ static bool write_fields(struct forward_auth *forward_auth, const struct route_q
         if (may_be_sent(plan->send.items[i]))
             write_all_named(&out, message, plan->send.items[i]);
     return out.size + plan->path.size + message->host.size + FRAME_BYTES <=
-               CORE_HEAD_BYTES &&
+               WORKER_HEAD_BYTES &&
            keep_lines(forward_auth->exchange, &out, &forward_auth->fields);
 }
 
@@ -308,7 +308,7 @@ static bool make_cache_key(struct forward_auth *forward_auth)
     struct worker *worker = forward_auth->exchange->worker;
     struct h1_write out;
 
-    h1_write_init(&out, worker->head, CORE_HEAD_BYTES);
+    h1_write_init(&out, worker->head, WORKER_HEAD_BYTES);
     h1_write_header(&out, plan->service, plan->path);
     h1_write_header_u64(&out, plan->relays ? SLICE("relay") : SLICE("cache"),
                         plan->cache_ms);
@@ -333,11 +333,12 @@ static bool prepare(struct forward_auth *forward_auth, const struct target_servi
     *subrequest = (struct subrequest){
         .type = &forward_auth_type,
         .worker = exchange->worker,
-        .service = &exchange->serving->services[target->number],
+        .service = &exchange->worker_config->services[target->number],
         .retry = &exchange->plan->retry,
-        .call = {.peer = exchange->downstream->peer,
-                 .client = exchange->forwarded_client,
-                 .has_connection_auth = connection_auth_in_lines(forward_auth->fields)},
+        .connection_request = {.peer = exchange->downstream->peer,
+                               .client = exchange->forwarded_client,
+                               .has_connection_auth =
+                                   connection_auth_in_lines(forward_auth->fields)},
         .method = HTTP_METHOD_GET,
         .is_repeatable = true};
     affinity_read_for(target, query, vars->client_ip, &subrequest->affinity);
@@ -347,7 +348,7 @@ static bool prepare(struct forward_auth *forward_auth, const struct target_servi
     /* With NTLM and Negotiate the decision depends on the connection, which is no part of
      * the key. */
     forward_auth->is_cacheable = plan->cache_ms > 0 && pinned == BALANCE_NONE &&
-                                 !subrequest->call.has_connection_auth &&
+                                 !subrequest->connection_request.has_connection_auth &&
                                  make_cache_key(forward_auth);
     return true;
 }
@@ -362,7 +363,7 @@ const struct forward_auth_decision *forward_auth_check(struct exchange *exchange
         .state = FORWARD_AUTH_REFUSED, .detail = {too_large, sizeof too_large - 1}};
     static const struct forward_auth_decision no_service = {.state = FORWARD_AUTH_FAILED};
     const struct target_service *target =
-        runtime_config_service(exchange->serving->runtime, plan->service);
+        runtime_config_service(exchange->worker_config->runtime, plan->service);
     struct auth_request *request = auth_request_of(exchange);
 
     if (request->forward_auth != NULL)

@@ -52,7 +52,7 @@ static const struct plan *current_plan(const struct exchange *exchange,
                                        const struct runtime_config *runtime)
 {
     const struct slice name = slice_from_string(exchange->downstream->peer->listener->name);
-    const struct runtime_config *old = exchange->serving->runtime;
+    const struct runtime_config *old = exchange->worker_config->runtime;
     const struct runtime_config_listener *listener =
         runtime_config_listener_named(runtime, name);
 
@@ -76,14 +76,15 @@ static const struct plan *current_plan(const struct exchange *exchange,
 
 struct slice grant_current_route(const struct exchange *exchange)
 {
-    const struct plan *plan = current_plan(exchange, exchange->worker->serving->runtime);
+    const struct plan *plan =
+        current_plan(exchange, exchange->worker->worker_config->runtime);
 
     return (plan != NULL ? plan : exchange->plan)->route;
 }
 
 static const struct auth_plan *auth_of(const struct plan *plan)
 {
-    return plan == NULL || plan->guard == NULL ? NULL : plan->guard->auth;
+    return plan == NULL || plan->auth == NULL ? NULL : plan->auth->auth;
 }
 
 /* ---- credentials ---- */
@@ -119,7 +120,7 @@ static const struct credential *find(const struct recheck *recheck,
 {
     const struct credential *credential =
         consumers_find(lookup_consumers(recheck->runtime), kind, text,
-                       core_wall_ms(recheck->exchange->worker));
+                       worker_wall_ms(recheck->exchange->worker));
 
     return credential == NULL || credential->is_ambiguous ? NULL : credential;
 }
@@ -234,7 +235,7 @@ static void check_token(struct recheck *recheck, const struct grant_credentials 
 
 static void check_certificate(struct recheck *recheck)
 {
-    const struct peer *peer = recheck->exchange->downstream->peer;
+    const struct client_info *peer = recheck->exchange->downstream->peer;
     struct auth_plan newest = *recheck->auth;
     struct auth_ctx before = {.auth = recheck->auth,
                               .client_cert = peer->client_cert != NULL
@@ -301,27 +302,27 @@ static bool has_new_method(const struct auth_plan *was, const struct auth_plan *
 static bool is_forbidden(const struct recheck *recheck)
 {
     const struct exchange *exchange = recheck->exchange;
-    const struct plan_guard *guard = recheck->plan == NULL ? NULL : recheck->plan->guard;
-    const struct authorize_call request = {.method = exchange->grant->method,
-                                           .path = exchange->grant->path,
-                                           .client_ip = grant_client_ip(exchange),
-                                           .subject =
-                                               peer_subject(exchange->downstream->peer),
-                                           .principal = &recheck->principal,
-                                           .arena = recheck->scratch};
+    const struct plan_auth *auth = recheck->plan == NULL ? NULL : recheck->plan->auth;
+    const struct authorize_request request = {
+        .method = exchange->grant->method,
+        .path = exchange->grant->path,
+        .client_ip = grant_client_ip(exchange),
+        .subject = client_info_subject(exchange->downstream->peer),
+        .principal = &recheck->principal,
+        .arena = recheck->scratch};
 
-    if (guard == NULL || exchange->is_raw || has_new_method(recheck->auth, guard->auth))
+    if (auth == NULL || exchange->is_raw || has_new_method(recheck->auth, auth->auth))
         return false;
-    for (uint32_t i = 0; i < guard->authorize_count; i++)
-        if (!guard->authorize[i].is_dry_run &&
-            !authorize_allows(&guard->authorize[i], &request))
+    for (uint32_t i = 0; i < auth->authorize_count; i++)
+        if (!auth->authorize[i].is_dry_run &&
+            !authorize_allows(&auth->authorize[i], &request))
             return true;
     return false;
 }
 
 enum revocation_cause grant_check(struct exchange *exchange, struct arena *scratch)
 {
-    const struct runtime_config *runtime = exchange->worker->serving->runtime;
+    const struct runtime_config *runtime = exchange->worker->worker_config->runtime;
     const struct slice client_ip = grant_client_ip(exchange);
     struct recheck recheck = {.exchange = exchange,
                               .scratch = scratch,

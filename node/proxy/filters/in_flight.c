@@ -29,9 +29,9 @@ static enum filter_result on_request(struct filter_ctx *ctx)
         return FILTER_CONTINUE; /* a lack of memory must not reject every client */
     for (uint32_t i = 0; i < plan->in_flight_count; i++) {
         const struct in_flight_plan *limit = &plan->in_flight[i];
-        if (!in_flight_table_enter(&exchange->worker->shared_counters->crowd,
-                                   rate_key(&limit->who, exchange, ctx->vars), limit->most,
-                                   &state->slots[i])) {
+        if (!in_flight_table_enter(&exchange->worker->shared_counters->in_flight,
+                                   rate_limit_request_key(&limit->who, exchange, ctx->vars),
+                                   limit->most, &state->slots[i])) {
             leave(state);
             return filter_reject(ctx, REASON_IN_FLIGHT_LIMIT);
         }

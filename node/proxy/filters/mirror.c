@@ -21,12 +21,12 @@
 
 struct mirror {
     struct subrequest subrequest;
-    struct worker_config *serving; /* pinned */
-    struct bulkhead_state *gate;   /* in which it holds a slot; NULL: none */
+    struct worker_config *worker_config; /* pinned */
+    struct bulkhead_state *bulkhead;     /* in which it holds a slot; NULL: none */
     struct mirror *next_free;
-    struct list_link link; /* of the worker's, once sent */
-    struct peer peer;      /* the client's addresses, for the PROXY protocol */
-    struct block *bytes;   /* head and body; owned, until the response begins */
+    struct list_link link;   /* of the worker's, once sent */
+    struct client_info peer; /* the client's addresses, for the PROXY protocol */
+    struct block *bytes;     /* head and body; owned, until the response begins */
     size_t head_size, body_size;
     bool is_chunked;
     uint64_t limit_ms;
@@ -80,9 +80,9 @@ static void mirror_release(struct mirror *mirror)
     if (list_is_linked(&mirror->link))
         worker->background_count--;
     list_remove(&mirror->link);
-    if (mirror->gate != NULL)
-        bulkhead_queue_give(worker, mirror->gate);
-    worker_config_unpin(mirror->serving);
+    if (mirror->bulkhead != NULL)
+        bulkhead_queue_release(worker, mirror->bulkhead);
+    worker_config_unpin(mirror->worker_config);
     mirror->next_free = pool->free_mirrors;
     pool->free_mirrors = mirror;
 }
@@ -138,26 +138,26 @@ static void on_forward(struct filter_ctx *ctx)
         (plan->mirror_share < ENDPOINT_SHARE_ALL &&
          rng_below(&worker->rng, ENDPOINT_SHARE_ALL) >= plan->mirror_share))
         return;
-    struct worker_config_service *service =
-        worker_config_other(exchange->serving, exchange->service->target, plan->mirror);
+    struct worker_config_service *service = worker_config_other(
+        exchange->worker_config, exchange->service->target, plan->mirror);
     struct mirror *mirror = has_spare_capacity(worker) ? mirror_take(worker) : NULL;
     if (mirror == NULL) {
         count_dropped(worker, service);
         return;
     }
-    mirror->serving = worker_config_pin(exchange->serving);
+    mirror->worker_config = worker_config_pin(exchange->worker_config);
     mirror->subrequest.service = service;
     mirror->subrequest.retry = &plan->retry;
     mirror->subrequest.method = exchange->method;
     mirror->subrequest.is_repeatable = exchange->is_repeatable;
-    mirror->subrequest.call =
-        (struct pool_call){.peer = &mirror->peer,
-                           .is_copy = true,
-                           .is_grpc = exchange->is_grpc,
-                           .has_connection_auth = connection_auth_in_lines(exchange->head)};
+    mirror->subrequest.connection_request = (struct connection_request){
+        .peer = &mirror->peer,
+        .is_copy = true,
+        .is_grpc = exchange->is_grpc,
+        .has_connection_auth = connection_auth_in_lines(exchange->head)};
     affinity_read_for(service->target, vars->query, vars->client_ip,
                       &mirror->subrequest.affinity);
-    if (service->target->introduces != 0)
+    if (service->target->proxy_protocol_version != 0)
         proxy_protocol_copy_peer(exchange->downstream->peer, &mirror->peer);
     mirror->is_chunked = exchange->upstream_framing == HTTP_FRAMING_CHUNKED;
     mirror->limit_ms = plan->timeout_ms == 0 || plan->timeout_ms > MIRROR_MAX_MS
@@ -276,7 +276,7 @@ static void send_copy(struct filter_ctx *ctx)
     state->unsent = NULL;
     list_append(&pool_of(worker)->sent, &mirror->link);
     worker->background_count++;
-    if (bulkhead_queue_try(worker, mirror->subrequest.service, &mirror->gate))
+    if (bulkhead_queue_try(worker, mirror->subrequest.service, &mirror->bulkhead))
         subrequest_start(&mirror->subrequest, mirror->limit_ms);
     else
         on_end(&mirror->subrequest, SUBREQUEST_NOT_SENT);

@@ -116,7 +116,7 @@ static bool cache_touch(struct password_checker *checker, const uint8_t key[AUTH
 
 static void decay_counters(struct password_checker *checker)
 {
-    const uint64_t now_ms = core_now_ms(checker->worker);
+    const uint64_t now_ms = worker_now_ms(checker->worker);
     const uint64_t halvings = (now_ms - checker->halved_ms) / HALF_LIFE_MS;
     const unsigned shift = halvings < 16 ? (unsigned)halvings : 16;
 
@@ -189,8 +189,9 @@ static void run(uv_work_t *work)
 {
     struct job *job = container_of(work, struct job, work);
 
-    job->matches = password_fits(slice_of(job->text, job->hash_size),
-                                 slice_of(job->text + job->hash_size, job->password_size));
+    job->matches =
+        password_verify(slice_of(job->text, job->hash_size),
+                        slice_of(job->text + job->hash_size, job->password_size));
 }
 
 static void start_next(struct password_checker *checker);

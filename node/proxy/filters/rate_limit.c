@@ -43,8 +43,9 @@ static uint64_t client_key(const struct rate_limit_plan *limit,
     return rate_limit_key(limit, KEY_CLIENT_IP, vars->client_ip, quotas);
 }
 
-uint64_t rate_key(const struct rate_limit_plan *limit, const struct exchange *exchange,
-                  const struct template_vars *vars)
+uint64_t rate_limit_request_key(const struct rate_limit_plan *limit,
+                                const struct exchange *exchange,
+                                const struct template_vars *vars)
 {
     return client_key(limit, exchange, vars, NULL);
 }
@@ -56,7 +57,7 @@ static uint64_t seconds_of(uint64_t ns)
 }
 
 static void update_headers(struct rate_headers *headers, uint64_t count,
-                           const struct rate_answer *outcome)
+                           const struct rate_decision *outcome)
 {
     if (headers->limit > 0 && headers->remaining <= outcome->remaining)
         return;
@@ -92,7 +93,7 @@ struct limit_check {
     enum token_mode mode;
     bool is_dry_run;
     bool has_no_share; /* the region's quotaShare is 0% */
-    struct rate_answer outcome;
+    struct rate_decision outcome;
     bool should_wait; /* its owner has not replied yet */
 };
 
@@ -118,7 +119,7 @@ static void prepare_limit(struct exchange *exchange, const struct template_vars 
 
     *check = (struct limit_check){
         .name = limit->name,
-        .key = rate_key(limit, exchange, vars),
+        .key = rate_limit_request_key(limit, exchange, vars),
         .rule = {.whole = rule.rate,
                  .own = rule,
                  .revision = limit->revision,
@@ -163,7 +164,7 @@ static void check_limit(const struct exchange *exchange, const struct decision *
 
     if (check->has_no_share) {
         check->outcome =
-            (struct rate_answer){.is_undecided = true, .retry_ns = NS_IN_SECOND};
+            (struct rate_decision){.is_undecided = true, .retry_ns = NS_IN_SECOND};
     } else if (check->mode == TOKENS_LOCAL) {
         check->outcome = usage_table_ask(&shared_counters->usage, &check->rule.own,
                                          check->key, check->rule.cost, decision->time);
@@ -197,7 +198,7 @@ static void check_all(struct exchange *exchange, struct decision *decision)
     decision->headers->limit = 0;
     for (struct limit_check *check = decision->checks;
          check < decision->checks + decision->count; check++) {
-        const struct rate_answer *outcome = &check->outcome;
+        const struct rate_decision *outcome = &check->outcome;
         check_limit(exchange, decision, check);
         if (check->is_dry_run || check->name.size == 0)
             continue;
@@ -378,7 +379,7 @@ static void on_release(struct filter_ctx *ctx)
 /* An authenticated Consumer may have a quota on any route. */
 static bool is_used(const struct plan *plan)
 {
-    return plan->rate_limit_count > 0 || (plan->guard != NULL && plan->guard->auth != NULL);
+    return plan->rate_limit_count > 0 || (plan->auth != NULL && plan->auth->auth != NULL);
 }
 
 static void worker_init(struct worker *worker, void *state)

@@ -8,7 +8,8 @@
 extern const struct filter_type rate_limit_filter;
 
 /* The key under which a limit counts the request's client. */
-uint64_t rate_key(const struct rate_limit_plan *limit, const struct exchange *exchange,
-                  const struct template_vars *vars);
+uint64_t rate_limit_request_key(const struct rate_limit_plan *limit,
+                                const struct exchange *exchange,
+                                const struct template_vars *vars);
 
 #endif

@@ -24,7 +24,7 @@ void rate_wait_init(struct rate_wait_queue *queue, struct worker *worker)
 bool rate_wait_begin(struct rate_wait_queue *queue, struct rate_waiter *waiter,
                      struct exchange *exchange, uint32_t most_ms)
 {
-    const uint64_t now_ms = core_now_ms(queue->worker);
+    const uint64_t now_ms = worker_now_ms(queue->worker);
 
     if (waiter->due_ms == 0)
         waiter->due_ms = now_ms + most_ms;

@@ -7,10 +7,10 @@
  */
 static bool depends_on_consumer(const struct plan *plan)
 {
-    const struct plan_guard *guard = plan->guard;
+    const struct plan_auth *auth = plan->auth;
 
-    return guard != NULL && guard->auth != NULL && guard->auth->consumers != NULL &&
-           guard->auth->consumers->has_tiers;
+    return auth != NULL && auth->auth != NULL && auth->auth->consumers != NULL &&
+           auth->auth->consumers->has_tiers;
 }
 
 /* A request that this node would shed may be relayed to a less loaded node. */
@@ -22,7 +22,7 @@ static enum filter_result check_node(struct filter_ctx *ctx)
 
     if (shedding->level == 0 || shedding_admits(shedding, exchange->tier, &worker->rng))
         return FILTER_CONTINUE;
-    exchange->is_surplus = peer_relay_out_has_room(exchange);
+    exchange->is_surplus = peer_relay_out_has_capacity(exchange);
     if (exchange->is_surplus)
         return FILTER_CONTINUE;
     exchange_count_shed(exchange);
@@ -65,7 +65,7 @@ const struct filter_type shed_by_consumer_filter = {
 };
 
 /* After all other checks: a shed request counts as load, which a rejected one must not. */
-const struct filter_type ration_filter = {
+const struct filter_type region_shed_filter = {
     .name = "ration",
     .stage = FILTER_STAGE_LIMITS,
     .tcp = FILTER_TCP_SKIP,

@@ -70,7 +70,7 @@ void attempt_end(struct exchange *exchange, enum outcome outcome, bool keep)
     const enum outcome evidence = evidence_outcome(exchange, outcome);
     pick_endpoint_record(exchange, evidence, at_us);
     if (evidence == OUTCOME_TIMEOUT && exchange->took_us == 0)
-        bulkhead_queue_took(exchange, took_us, at_us);
+        bulkhead_queue_record_latency(exchange, took_us, at_us);
     count_outcome(exchange, outcome);
     end_span(exchange, outcome);
     /* An injected black hole stands for a broken network: no connection was made. */
@@ -90,7 +90,7 @@ void attempt_end(struct exchange *exchange, enum outcome outcome, bool keep)
             outcome == OUTCOME_CANCELLED ||
             (outcome == OUTCOME_TIMEOUT && exchange->head_end == NULL);
     if (upstream != NULL && keep)
-        upstream_give(upstream, !exchange->upstream_unclean);
+        upstream_release(upstream, !exchange->upstream_unclean);
     else
         upstream_close(upstream);
     if (exchange->is_retrying) {
@@ -105,7 +105,7 @@ void attempt_cancel(struct exchange *exchange)
         attempt_end(exchange, OUTCOME_CANCELLED, false);
 }
 
-void attempt_give_up(struct exchange *exchange)
+void attempt_time_out(struct exchange *exchange)
 {
     if (exchange->endpoint != NULL)
         attempt_end(exchange, OUTCOME_TIMEOUT, false);
@@ -114,8 +114,8 @@ void attempt_give_up(struct exchange *exchange)
 void attempt_done(struct exchange *exchange)
 {
     /* A connection on which the body was only partly sent cannot be reused. */
-    bool keep =
-        exchange->body_done && !exchange->upstream_broken && exchange->held.next == NULL;
+    bool keep = exchange->body_done && !exchange->upstream_broken &&
+                exchange->body_buffer.next == NULL;
     attempt_end(exchange, outcome_of_response(exchange), keep);
 }
 
@@ -132,10 +132,10 @@ static void use(struct exchange *exchange, struct upstream *upstream)
 
 void attempt_gather(struct exchange *exchange, struct send_vec *send_vec)
 {
-    deadline_header_tell(exchange);
+    deadline_header_write(exchange);
     send_vec_init(send_vec, exchange->head,
                   exchange->upstream_framing == HTTP_FRAMING_CHUNKED);
-    body_buffer_rewind(&exchange->held);
+    body_buffer_rewind(&exchange->body_buffer);
     body_stream_gather_held(exchange, send_vec);
 }
 
@@ -154,7 +154,7 @@ static void send_head(struct exchange *exchange)
 {
     struct send_vec send_vec;
 
-    tracing_tell(exchange, &exchange->span);
+    tracing_write_parent(exchange, &exchange->span);
     attempt_gather(exchange, &send_vec);
     exchange->phase = PHASE_SENT;
     exchange->upstream_broken = false;
@@ -185,9 +185,10 @@ static void await_connection(struct exchange *exchange)
     if (per_try_ms > 0 && (limit_ms == 0 || per_try_ms < limit_ms))
         limit_ms = per_try_ms;
     exchange->try_due_ms = exchange->connect_due_ms =
-        core_after(exchange->worker, limit_ms);
+        worker_deadline_after(exchange->worker, limit_ms);
     if (target->connect_failover_ms > 0 && target->connect_failover_ms < limit_ms)
-        exchange->try_due_ms = core_after(exchange->worker, target->connect_failover_ms);
+        exchange->try_due_ms =
+            worker_deadline_after(exchange->worker, target->connect_failover_ms);
     exchange_rearm(exchange);
 }
 
@@ -195,7 +196,7 @@ static void await_connection(struct exchange *exchange)
  * endpoint. The last one that can be tried gets the whole timeout. */
 static bool keeps_connecting(struct exchange *exchange)
 {
-    if (exchange->connect_due_ms <= core_now_ms(exchange->worker) ||
+    if (exchange->connect_due_ms <= worker_now_ms(exchange->worker) ||
         retry_has_alternative(exchange))
         return false;
     exchange->try_due_ms = exchange->connect_due_ms;
@@ -203,14 +204,14 @@ static bool keeps_connecting(struct exchange *exchange)
     return true;
 }
 
-static struct pool_call pool_request_of(const struct exchange *exchange)
+static struct connection_request pool_request_of(const struct exchange *exchange)
 {
-    return (struct pool_call){.peer = exchange->downstream->peer,
-                              .is_raw = exchange->is_raw,
-                              .is_upgrade = exchange->upgrade.size > 0,
-                              .is_grpc = exchange->is_grpc,
-                              .has_connection_auth = exchange->has_connection_auth,
-                              .client = exchange->forwarded_client};
+    return (struct connection_request){.peer = exchange->downstream->peer,
+                                       .is_raw = exchange->is_raw,
+                                       .is_upgrade = exchange->upgrade.size > 0,
+                                       .is_grpc = exchange->is_grpc,
+                                       .has_connection_auth = exchange->has_connection_auth,
+                                       .client = exchange->forwarded_client};
 }
 
 /* Other requests hold all connections that the endpoint's limit allows. */
@@ -233,10 +234,11 @@ static void fail_connect(struct exchange *exchange, bool is_tls_failure)
 static void connect_to(struct exchange *exchange, const struct address *address)
 {
     await_connection(exchange);
-    const struct pool_call request = pool_request_of(exchange);
+    const struct connection_request request = pool_request_of(exchange);
     const uint64_t denied_total = exchange->worker->io.denied_total;
     const uint64_t failed_total = exchange->worker->io.failed_total;
-    struct upstream *upstream = pool_connect(exchange->endpoint, address, &request);
+    struct upstream *upstream =
+        connection_pool_connect(exchange->endpoint, address, &request);
     /* This node is out of sockets. If that counted as an upstream failure, a flood of
      * clients could open circuit breakers. */
     if (upstream == NULL && exchange->worker->io.denied_total != denied_total) {
@@ -307,7 +309,7 @@ void attempt_connected(struct exchange *exchange, struct upstream *upstream,
     if (!is_connected)
         fail_connect(exchange, upstream->tls_failed);
     else if (exchange->is_raw) {
-        breaker_track_answered(exchange, 0);
+        breaker_track_responded(exchange, 0);
         tunnel_begin_raw(exchange);
     } else
         send_head(exchange);
@@ -334,7 +336,7 @@ void attempt_start(struct exchange *exchange)
     const struct target_service *target = exchange->service->target;
     uint64_t at_us = io_batch_now_us(&exchange->worker->io);
     endpoint_wait_end(exchange);
-    if (!breaker_check_ask(exchange))
+    if (!breaker_check_allow(exchange))
         return;
     const uint32_t tried_count = exchange->tried_count;
     uint32_t index = bulkhead_queue_yields_endpoint(exchange)
@@ -363,13 +365,13 @@ void attempt_start(struct exchange *exchange)
     list_append(&endpoint->exchanges, &exchange->at_endpoint);
     exchange->span = tracing_attempt(exchange);
     exchange->attempt_us = at_us;
-    exchange->attempt_ms = core_now_ms(exchange->worker);
+    exchange->attempt_ms = worker_now_ms(exchange->worker);
     exchange->took_us = 0;
     exchange->interim_count = 0;
     exchange->tls_failure = NULL;
     exchange->is_unprocessed = exchange->has_local_error = false;
-    block_give(&exchange->worker->blocks, exchange->answer_trailers);
-    exchange->answer_trailers = NULL;
+    block_give(&exchange->worker->blocks, exchange->response_trailers);
+    exchange->response_trailers = NULL;
     hedge_arm(exchange);
     hang_watch_attempt(exchange);
 
@@ -381,8 +383,9 @@ void attempt_start(struct exchange *exchange)
         exchange_rearm(exchange);
         return;
     }
-    const struct pool_call request = pool_request_of(exchange);
-    struct upstream *upstream = exchange->is_raw ? NULL : pool_take(endpoint, &request);
+    const struct connection_request request = pool_request_of(exchange);
+    struct upstream *upstream =
+        exchange->is_raw ? NULL : connection_pool_take(endpoint, &request);
     if (upstream != NULL) {
         use(exchange, upstream);
         exchange->was_reused = upstream->is_connected;
@@ -420,7 +423,7 @@ void attempt_fail(struct exchange *exchange, enum outcome outcome)
     else if (outcome == OUTCOME_TLS_FAILURE)
         exchange->tls_failure = "the Service's CA or client certificate cannot be used";
     if (outcome == OUTCOME_RESET && exchange->phase == PHASE_SENT &&
-        !exchange->upstream->has_sent && !exchange->upstream->has_answered)
+        !exchange->upstream->has_sent && !exchange->upstream->has_responded)
         exchange->is_unprocessed = true;
     attempt_end(exchange, outcome, false);
     if (hedge_take_over(exchange))

@@ -28,6 +28,6 @@ void attempt_done(struct exchange *exchange);
 /* Cancels the current attempt, if any. This does not count against the endpoint. */
 void attempt_cancel(struct exchange *exchange);
 /* Ends the current attempt, if any, as a timeout. This can count against the endpoint. */
-void attempt_give_up(struct exchange *exchange);
+void attempt_time_out(struct exchange *exchange);
 
 #endif

@@ -68,17 +68,17 @@ static enum body_stream_result request_piece(struct exchange *exchange, struct s
 
 static bool hold(struct exchange *exchange, struct slice bytes)
 {
-    return body_buffer_add(&exchange->held, &exchange->worker->blocks, bytes);
+    return body_buffer_add(&exchange->body_buffer, &exchange->worker->blocks, bytes);
 }
 
 static void on_loan_due(struct conn_loan *loan)
 {
-    struct exchange *exchange = container_of(loan, struct exchange, held.loan);
+    struct exchange *exchange = container_of(loan, struct exchange, body_buffer.loan);
 
-    if (body_buffer_copy_lent(&exchange->held, &exchange->worker->blocks))
+    if (body_buffer_copy_lent(&exchange->body_buffer, &exchange->worker->blocks))
         return;
     exchange->held_is_all = false;
-    if (exchange->phase != PHASE_SENT && !exchange->answer_started) {
+    if (exchange->phase != PHASE_SENT && !exchange->response_started) {
         attempt_cancel(exchange);
         exchange_fail(exchange, REASON_OVERLOADED);
     }
@@ -87,7 +87,7 @@ static void on_loan_due(struct conn_loan *loan)
 /* False: it is not the whole body, or must be copied. */
 static bool borrow(struct exchange *exchange, struct slice piece)
 {
-    struct body_buffer *held = &exchange->held;
+    struct body_buffer *held = &exchange->body_buffer;
 
     if (!exchange->body_done || held->size > 0 ||
         !io_batch_lend(&exchange->worker->io, piece, &held->loan))
@@ -100,10 +100,10 @@ static bool borrow(struct exchange *exchange, struct slice piece)
 
 void body_stream_gather_held(struct exchange *exchange, struct send_vec *send_vec)
 {
-    struct slice run = body_buffer_take(&exchange->held);
+    struct slice run = body_buffer_take(&exchange->body_buffer);
     if (run.size > 0)
         send_vec_piece(send_vec, run);
-    send_vec->is_last = exchange->body_done && exchange->held.next == NULL;
+    send_vec->is_last = exchange->body_done && exchange->body_buffer.next == NULL;
     if (send_vec->is_last)
         send_vec->end = exchange->body_end;
 }
@@ -120,9 +120,9 @@ static void end_request(struct exchange *exchange)
 static size_t hold_capacity(const struct exchange *exchange, size_t size)
 {
     if (exchange->is_buffering)
-        return request_buffer_has_room(exchange, size) ? size : 0;
-    return exchange->held.size < BODY_BUFFER_RUN_BYTES
-               ? BODY_BUFFER_RUN_BYTES - exchange->held.size
+        return request_buffer_has_capacity(exchange, size) ? size : 0;
+    return exchange->body_buffer.size < BODY_BUFFER_RUN_BYTES
+               ? BODY_BUFFER_RUN_BYTES - exchange->body_buffer.size
                : 0;
 }
 
@@ -149,14 +149,15 @@ static enum body_stream_result hold_request(struct exchange *exchange, struct sl
 
 static void drop_held(struct exchange *exchange)
 {
-    body_buffer_drop(&exchange->held, &exchange->worker->blocks);
+    body_buffer_drop(&exchange->body_buffer, &exchange->worker->blocks);
     exchange->held_is_all = false;
 }
 
 void body_stream_sent(struct exchange *exchange)
 {
-    if (exchange->held.next == NULL && exchange->held.size > 0 &&
-        (!exchange->keep_held || exchange->held.size > exchange->plan->retry.buffer_bytes))
+    if (exchange->body_buffer.next == NULL && exchange->body_buffer.size > 0 &&
+        (!exchange->keep_held ||
+         exchange->body_buffer.size > exchange->plan->retry.buffer_bytes))
         drop_held(exchange);
 }
 
@@ -164,7 +165,7 @@ void body_stream_sent(struct exchange *exchange)
  * BODY_BUFFER_RUN_BYTES is kept only while the memory limit is not reached. */
 static void keep_copy(struct exchange *exchange, const struct send_vec *send_vec)
 {
-    size_t size = exchange->held.size + send_vec->bytes;
+    size_t size = exchange->body_buffer.size + send_vec->bytes;
     if (!exchange->keep_held || size > exchange->plan->retry.buffer_bytes ||
         (size > BODY_BUFFER_RUN_BYTES && memory_limit_is_spent(exchange->worker))) {
         drop_held(exchange);
@@ -180,7 +181,7 @@ static void keep_copy(struct exchange *exchange, const struct send_vec *send_vec
 enum body_stream_result body_stream_held(struct exchange *exchange)
 {
     struct upstream *upstream = exchange->upstream;
-    while (exchange->held.next != NULL) {
+    while (exchange->body_buffer.next != NULL) {
         struct send_vec send_vec;
         if (upstream_is_writing(upstream))
             return BODY_STREAM_BLOCKED;
@@ -191,7 +192,7 @@ enum body_stream_result body_stream_held(struct exchange *exchange)
             return BODY_STREAM_FAILED;
     }
     if (!exchange->held_is_all)
-        body_buffer_drop(&exchange->held, &exchange->worker->blocks);
+        body_buffer_drop(&exchange->body_buffer, &exchange->worker->blocks);
     return BODY_STREAM_OK;
 }
 
@@ -272,7 +273,7 @@ enum body_stream_result body_stream_request(struct exchange *exchange, struct sl
 
 bool body_stream_hold_rest(struct exchange *exchange, struct slice data)
 {
-    struct body_buffer *held = &exchange->held;
+    struct body_buffer *held = &exchange->body_buffer;
     struct slice piece;
     struct send_vec send_vec;
 
@@ -299,30 +300,30 @@ bool body_stream_hold_rest(struct exchange *exchange, struct slice data)
 
 /* ---- responses ---- */
 
-enum body_stream_result body_stream_answer_piece(struct exchange *exchange,
-                                                 struct slice *data,
-                                                 struct slice *ret_piece)
+enum body_stream_result body_stream_response_piece(struct exchange *exchange,
+                                                   struct slice *data,
+                                                   struct slice *ret_piece)
 {
     switch (upstream_piece(exchange->upstream, data, ret_piece)) {
     case UPSTREAM_MORE:
         break;
     case UPSTREAM_LAST:
-        exchange->answer_done = true;
+        exchange->response_done = true;
         break;
     case UPSTREAM_TRAILER:
-        if (!trailers_add(exchange, &exchange->answer_trailers, *ret_piece))
+        if (!trailers_add(exchange, &exchange->response_trailers, *ret_piece))
             return BODY_STREAM_BAD;
         *ret_piece = (struct slice){NULL, 0};
         break;
     case UPSTREAM_BAD:
         return BODY_STREAM_BAD;
     }
-    exchange->answer_size += ret_piece->size;
+    exchange->response_size += ret_piece->size;
     return BODY_STREAM_OK;
 }
 
-enum body_stream_result body_stream_answer(struct exchange *exchange, struct slice head,
-                                           struct slice *data)
+enum body_stream_result body_stream_response(struct exchange *exchange, struct slice head,
+                                             struct slice *data)
 {
     if (exchange->body_encoder != NULL)
         return filter_encode_body(exchange, head, data);
@@ -336,17 +337,18 @@ enum body_stream_result body_stream_answer(struct exchange *exchange, struct sli
         /* Runs once even without data, so that an empty body completes. */
         do {
             struct slice piece;
-            if (body_stream_answer_piece(exchange, data, &piece) != BODY_STREAM_OK)
+            if (body_stream_response_piece(exchange, data, &piece) != BODY_STREAM_OK)
                 return BODY_STREAM_BAD;
             if (piece.size > 0)
                 send_vec_piece(&send_vec, piece);
-        } while (data->size > 0 && !exchange->answer_done && send_vec_has_room(&send_vec));
-        send_vec.is_last = exchange->answer_done;
-        if (is_chunked && exchange->answer_done)
-            send_vec.end = trailers_end(exchange, &exchange->answer_trailers, false);
+        } while (data->size > 0 && !exchange->response_done &&
+                 send_vec_has_room(&send_vec));
+        send_vec.is_last = exchange->response_done;
+        if (is_chunked && exchange->response_done)
+            send_vec.end = trailers_end(exchange, &exchange->response_trailers, false);
         if (send_vec_is_empty(&send_vec) && !send_vec.is_last)
             continue;
-        exchange->answer_started = true;
+        exchange->response_started = true;
         switch (downstream_send(exchange->downstream, &send_vec)) {
         case CONN_SENT:
             break;
@@ -356,15 +358,15 @@ enum body_stream_result body_stream_answer(struct exchange *exchange, struct sli
         case CONN_FAILED:
             return BODY_STREAM_FAILED;
         }
-    } while (data->size > 0 && !exchange->answer_done);
+    } while (data->size > 0 && !exchange->response_done);
     return is_queued ? BODY_STREAM_BLOCKED : BODY_STREAM_OK;
 }
 
-enum body_stream_result body_stream_answer_end(struct exchange *exchange)
+enum body_stream_result body_stream_response_end(struct exchange *exchange)
 {
     if (exchange->body_encoder != NULL)
         return filter_encode_end(exchange);
-    exchange->answer_done = true;
+    exchange->response_done = true;
     if (!exchange->client_chunked)
         return downstream_is_writing(exchange->downstream) ? BODY_STREAM_BLOCKED
                                                            : BODY_STREAM_OK;

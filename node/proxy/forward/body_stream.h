@@ -23,14 +23,14 @@ void body_stream_sent(struct exchange *exchange);
 /* Sends `head`, which may be empty, and response body bytes to the client. *data keeps
  * what follows the body. BLOCKED: all input was taken, but some is queued for the
  * client. */
-enum body_stream_result body_stream_answer(struct exchange *exchange, struct slice head,
-                                           struct slice *data);
+enum body_stream_result body_stream_response(struct exchange *exchange, struct slice head,
+                                             struct slice *data);
 /* Takes one piece of the response body from *data. The piece is empty at the end of the
  * input or of the body. */
-enum body_stream_result body_stream_answer_piece(struct exchange *exchange,
-                                                 struct slice *data,
-                                                 struct slice *ret_piece);
+enum body_stream_result body_stream_response_piece(struct exchange *exchange,
+                                                   struct slice *data,
+                                                   struct slice *ret_piece);
 /* The upstream's close has ended the body. Sends the end of the body to the client. */
-enum body_stream_result body_stream_answer_end(struct exchange *exchange);
+enum body_stream_result body_stream_response_end(struct exchange *exchange);
 
 #endif

@@ -10,7 +10,7 @@
 
 static bool begin_extra_trial(struct exchange *exchange, struct health_slot *slot)
 {
-    const struct health_state_call request = breaker_track_call(exchange);
+    const struct health_request request = breaker_track_request(exchange);
 
     if ((exchange->retries > 0 && !exchange->is_fallback) ||
         !extra_trial_begin(&exchange->extra_trial, exchange->worker->health_state, slot,
@@ -46,7 +46,7 @@ static bool refuse(struct exchange *exchange, struct health_slot *slot, enum rea
     if (reason != REASON_PANIC_NONE && begin_extra_trial(exchange, slot))
         return true;
     exchange->retry_after_s =
-        health_slot_retry_after_s(slot, core_now_ms(exchange->worker));
+        health_slot_retry_after_s(slot, worker_now_ms(exchange->worker));
     /* If an earlier attempt failed, its reason is more informative. */
     exchange_fail(exchange,
                   exchange->reason != REASON_NONE ? (enum reason)exchange->reason : reason);
@@ -59,7 +59,7 @@ static bool refuse(struct exchange *exchange, struct health_slot *slot, enum rea
  * request is rejected or diverted. */
 static bool admit(struct exchange *exchange, struct health_slot *slot, uint64_t *ret_trial)
 {
-    const struct health_state_call request = breaker_track_call(exchange);
+    const struct health_request request = breaker_track_request(exchange);
 
     if (health_slot_admit(slot, &request, ret_trial))
         return true;

@@ -6,13 +6,13 @@
 
 #include "node/proxy/exchange/exchange.h"
 
-/* The slow path of breaker_check_ask(). */
+/* The slow path of breaker_check_allow(). */
 bool breaker_check_decide(struct exchange *exchange);
 /* Whether the next attempt may be made. If not, the exchange may be over. */
-static inline bool breaker_check_ask(struct exchange *exchange)
+static inline bool breaker_check_allow(struct exchange *exchange)
 {
     return exchange->is_admitted ||
-           health_slot_is_calm(exchange->service->target->health_state) ||
+           health_slot_is_unrestricted(exchange->service->target->health_state) ||
            breaker_check_decide(exchange);
 }
 

@@ -54,7 +54,7 @@ static uint32_t held_below(const struct bulkhead_state_node *node, unsigned tier
 static uint32_t concurrency_for(const struct worker_config_service *service, unsigned tier)
 {
     const struct concurrency_limits *limits = &service->target->concurrency;
-    const struct bulkhead_state_node *node = service->live->gate.node;
+    const struct bulkhead_state_node *node = service->live->bulkhead.node;
 
     if (!is_adaptive(service->target))
         return limits->most;
@@ -81,7 +81,7 @@ static struct bulkhead_limits limits_of_service(const struct worker_config_servi
     }
     limits.exempts_streams = false;
     limits.goes_first = is_adaptive(service->target) &&
-                        sum_tiers(service->live->gate.node->waiting, first_rank(tier),
+                        sum_tiers(service->live->bulkhead.node->waiting, first_rank(tier),
                                   BULKHEAD_QUEUE_RANKS) == 0;
     return limits;
 }
@@ -91,7 +91,7 @@ static struct bulkhead_limits limits_of(const struct exchange *exchange,
                                         enum limit_kind *ret_kind)
 {
     *ret_kind = LIMIT_KIND_ROUTE_BULKHEAD;
-    if (exchange->gate_count == 0)
+    if (exchange->bulkhead_count == 0)
         return exchange->plan->bulkhead;
     struct bulkhead_limits limits =
         limits_of_service(exchange->service, exchange->tier, ret_kind);
@@ -116,7 +116,7 @@ static bool is_stream(const struct exchange *exchange)
 /* The latest end of the wait that leaves time for a response; 0: it cannot wait. */
 static uint64_t latest_ms(const struct exchange *exchange, uint32_t wait_ms)
 {
-    uint64_t now_ms = core_now_ms(exchange->worker);
+    uint64_t now_ms = worker_now_ms(exchange->worker);
     uint64_t needed_ms = exchange->service->live->usual_us / 1000;
 
     if (exchange->total_due_ms == UINT64_MAX ||
@@ -144,7 +144,7 @@ static void advance(struct worker *worker, struct bulkhead_state *bulkhead);
 static void keep_waiting(struct exchange *exchange, struct bulkhead_state *bulkhead)
 {
     struct fair_share *share = &bulkhead->node->share;
-    const uint64_t poll_ms = core_after(exchange->worker, FAIR_SHARE_POLL_MS);
+    const uint64_t poll_ms = worker_deadline_after(exchange->worker, FAIR_SHARE_POLL_MS);
     const uint64_t due_ms = exchange->claim.wait_due_ms;
 
     exchange->try_due_ms = exchange->goes_first && poll_ms < due_ms ? poll_ms : due_ms;
@@ -283,7 +283,7 @@ static void evict(struct bulkhead_state *bulkhead, struct list_link *evicted)
             atomic_exchange(&node->is_evicting, true))
             return;
         if (atomic_load(&node->bulkhead.queued) > limit) {
-            bulkhead_queue_stand_down(last);
+            bulkhead_queue_cancel_wait(last);
             list_append(evicted, &last->in_queue);
         }
         atomic_store(&node->is_evicting, false);
@@ -293,34 +293,34 @@ static void evict(struct bulkhead_state *bulkhead, struct list_link *evicted)
 /* `bulkhead` is NULL if there is no limit. */
 static void pass(struct exchange *exchange, struct bulkhead_state *bulkhead)
 {
-    if (bulkhead != NULL && exchange->gate_count == 1 &&
+    if (bulkhead != NULL && exchange->bulkhead_count == 1 &&
         is_adaptive(exchange->service->target)) {
         bulkhead->held[exchange->tier]++;
         atomic_fetch_add(&bulkhead->node->held[exchange->tier], 1);
     }
     if (bulkhead != NULL)
-        fair_share_take(exchange, exchange->gate_count, &bulkhead->node->share);
-    exchange->gates[exchange->gate_count++] = bulkhead;
+        fair_share_take(exchange, exchange->bulkhead_count, &bulkhead->node->share);
+    exchange->bulkheads[exchange->bulkhead_count++] = bulkhead;
 }
 
 void bulkhead_queue_enter(struct exchange *exchange)
 {
-    while (exchange->gate_count < EXCHANGE_GATES) {
+    while (exchange->bulkhead_count < EXCHANGE_BULKHEADS) {
         /* A request does not queue for a service whose breaker is open. */
-        if (exchange->gate_count == 1) {
-            if (!breaker_check_ask(exchange))
+        if (exchange->bulkhead_count == 1) {
+            if (!breaker_check_allow(exchange))
                 return;
             exchange->is_admitted = true;
         }
         enum limit_kind kind;
         const struct bulkhead_limits limits = limits_of(exchange, &kind);
-        if (exchange->worker->headroom.is_low && exchange->gate_count == 1 &&
+        if (exchange->worker->headroom.is_low && exchange->bulkhead_count == 1 &&
             limits.exempts_streams && service_headroom_refuses(exchange))
             return;
         const bool is_exempt =
             (limits.exempts_streams || limits.in_flight == 0) && is_stream(exchange);
         const bool is_in_ramp =
-            exchange->gate_count == 1 && !is_exempt && ramp_applies(exchange);
+            exchange->bulkhead_count == 1 && !is_exempt && ramp_applies(exchange);
         if (is_in_ramp && ramp_delays(exchange))
             return;
         if (is_exempt || (limits.in_flight == 0 && !is_in_ramp)) {
@@ -328,9 +328,9 @@ void bulkhead_queue_enter(struct exchange *exchange)
             continue;
         }
         struct bulkhead_state *bulkhead =
-            exchange->gate_count == 0
-                ? worker_config_gate(exchange->serving, exchange->plan)
-                : &exchange->service->live->gate;
+            exchange->bulkhead_count == 0
+                ? worker_config_bulkhead(exchange->worker_config, exchange->plan)
+                : &exchange->service->live->bulkhead;
         if (bulkhead == NULL) { /* out of memory */
             exchange_fail(exchange, REASON_OVERLOADED);
             return;
@@ -360,11 +360,11 @@ void bulkhead_queue_due(struct exchange *exchange)
 {
     struct bulkhead_state *bulkhead = exchange->waits_at;
 
-    if (bulkhead == NULL && exchange->ramp_due_ms != 0 && exchange->gate_count == 1) {
+    if (bulkhead == NULL && exchange->ramp_due_ms != 0 && exchange->bulkhead_count == 1) {
         ramp_resume(exchange);
         return;
     }
-    if (bulkhead != NULL && exchange->claim.wait_due_ms > core_now_ms(exchange->worker)) {
+    if (bulkhead != NULL && exchange->claim.wait_due_ms > worker_now_ms(exchange->worker)) {
         keep_waiting(exchange, bulkhead);
     } else if (exchange->is_over_queue) {
         reject(exchange);
@@ -406,7 +406,7 @@ static void advance(struct worker *worker, struct bulkhead_state *bulkhead)
     bulkhead_state_settle(worker, bulkhead);
 }
 
-void bulkhead_queue_give(struct worker *worker, struct bulkhead_state *bulkhead)
+void bulkhead_queue_release(struct worker *worker, struct bulkhead_state *bulkhead)
 {
     if (bulkhead == NULL)
         return;
@@ -419,7 +419,7 @@ bool bulkhead_queue_try(struct worker *worker, const struct worker_config_servic
 {
     enum limit_kind kind;
     struct bulkhead_limits limits = limits_of_service(service, 0, &kind);
-    struct bulkhead_state *bulkhead = &service->live->gate;
+    struct bulkhead_state *bulkhead = &service->live->bulkhead;
 
     (void)worker;
     *ret_bulkhead = NULL;
@@ -439,7 +439,8 @@ uint32_t bulkhead_queue_limit(const struct worker_config_service *service)
     return limits_of_service(service, 0, &kind).in_flight;
 }
 
-void bulkhead_queue_took(struct exchange *exchange, uint64_t took_us, uint64_t now_us)
+void bulkhead_queue_record_latency(struct exchange *exchange, uint64_t took_us,
+                                   uint64_t now_us)
 {
     struct worker *worker = exchange->worker;
     const struct target_service *target = exchange->service->target;
@@ -448,7 +449,7 @@ void bulkhead_queue_took(struct exchange *exchange, uint64_t took_us, uint64_t n
     live->usual_us = live->usual_us == 0 ? took_us : (live->usual_us * 7 + took_us) / 8;
     if (target->concurrency.most == 0)
         return;
-    struct bulkhead_state_node *node = live->gate.node;
+    struct bulkhead_state_node *node = live->bulkhead.node;
     concurrency_node_sample(&node->concurrency, &target->concurrency, took_us,
                             atomic_load(&node->bulkhead.in_flight),
                             now_us + worker->wall_offset_ms * 1000);
@@ -459,14 +460,14 @@ void bulkhead_queue_took(struct exchange *exchange, uint64_t took_us, uint64_t n
 
 static void release_last(struct exchange *exchange)
 {
-    struct bulkhead_state *bulkhead = exchange->gates[--exchange->gate_count];
+    struct bulkhead_state *bulkhead = exchange->bulkheads[--exchange->bulkhead_count];
 
-    fair_share_give(exchange, exchange->gate_count);
+    fair_share_give(exchange, exchange->bulkhead_count);
     if (bulkhead != NULL && bulkhead->held[exchange->tier] > 0) {
         bulkhead->held[exchange->tier]--;
         atomic_fetch_sub(&bulkhead->node->held[exchange->tier], 1);
     }
-    bulkhead_queue_give(exchange->worker, bulkhead);
+    bulkhead_queue_release(exchange->worker, bulkhead);
 }
 
 void bulkhead_queue_response_streams(struct exchange *exchange)
@@ -484,11 +485,11 @@ void bulkhead_queue_leave_service(struct exchange *exchange)
 {
     fair_share_withdraw(exchange);
     fair_share_give(exchange, 1); /* at an endpoint, it is counted without a bulkhead */
-    while (exchange->gate_count > 1)
+    while (exchange->bulkhead_count > 1)
         release_last(exchange);
 }
 
-void bulkhead_queue_stand_down(struct exchange *exchange)
+void bulkhead_queue_cancel_wait(struct exchange *exchange)
 {
     struct bulkhead_state *bulkhead = exchange->waits_at;
 
@@ -504,9 +505,9 @@ void bulkhead_queue_stand_down(struct exchange *exchange)
 
 void bulkhead_queue_leave(struct exchange *exchange)
 {
-    bulkhead_queue_stand_down(exchange);
+    bulkhead_queue_cancel_wait(exchange);
     bulkhead_queue_leave_service(exchange);
-    while (exchange->gate_count > 0)
+    while (exchange->bulkhead_count > 0)
         release_last(exchange);
 }
 
@@ -520,7 +521,7 @@ static struct fair_share *endpoint_share(const struct exchange *exchange)
     return service->target->endpoint_in_flight > 0 ||
                    (service->target->endpoint_count > 0 &&
                     service->endpoints[0]->connection_limit > 0)
-               ? &service->live->gate.node->share
+               ? &service->live->bulkhead.node->share
                : NULL;
 }
 
@@ -549,14 +550,14 @@ bool bulkhead_queue_wait_endpoint(struct exchange *exchange, uint32_t tried_coun
         return false;
     fair_share_give(exchange, 1); /* it holds no endpoint's slot */
     if (claim->wait_due_ms == 0)
-        claim->wait_due_ms = core_after(exchange->worker, FAIR_SHARE_WAIT_MS);
-    if (claim->wait_due_ms <= core_now_ms(exchange->worker) ||
+        claim->wait_due_ms = worker_deadline_after(exchange->worker, FAIR_SHARE_WAIT_MS);
+    if (claim->wait_due_ms <= worker_now_ms(exchange->worker) ||
         fair_share_standing(exchange, share) != FAIR_SHARE_PREEMPTS)
         return false;
     if (exchange->tried_count > tried_count)
         exchange->tried_count = tried_count;
     exchange->phase = PHASE_WAIT;
-    exchange->try_due_ms = core_after(exchange->worker, FAIR_SHARE_POLL_MS);
+    exchange->try_due_ms = worker_deadline_after(exchange->worker, FAIR_SHARE_POLL_MS);
     exchange_rearm(exchange);
     fair_share_ask(exchange, share);
     return true;
@@ -566,14 +567,14 @@ void bulkhead_queue_run(struct worker *worker)
 {
     struct list_link *link;
 
-    if (atomic_load_explicit(&worker->is_called, memory_order_relaxed) &&
-        atomic_exchange(&worker->is_called, false)) {
+    if (atomic_load_explicit(&worker->is_woken, memory_order_relaxed) &&
+        atomic_exchange(&worker->is_woken, false)) {
         struct list_link evicted;
         list_init(&evicted);
         fair_share_run(worker);
         list_each (&worker->queues.bulkheads, queued) {
             struct bulkhead_state *bulkhead =
-                container_of(queued, struct bulkhead_state, in_lined);
+                container_of(queued, struct bulkhead_state, in_queued);
             bulkhead_called(&bulkhead->bulkhead);
             advance(worker, bulkhead);
             evict(bulkhead, &evicted);

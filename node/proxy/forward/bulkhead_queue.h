@@ -28,7 +28,7 @@ void bulkhead_queue_enter(struct exchange *exchange);
 void bulkhead_queue_due(struct exchange *exchange);
 /* Removes a rejected request from its queue, so that it gets no slot while its response
  * waits for the client. */
-void bulkhead_queue_stand_down(struct exchange *exchange);
+void bulkhead_queue_cancel_wait(struct exchange *exchange);
 /* The exchange is over: releases its slots, or leaves the queue. Requests that get these
  * slots continue in bulkhead_queue_run(), not in this function. */
 void bulkhead_queue_leave(struct exchange *exchange);
@@ -38,15 +38,16 @@ void bulkhead_queue_leave_service(struct exchange *exchange);
  * bulkhead. */
 void bulkhead_queue_response_streams(struct exchange *exchange);
 /* Takes a slot of the service without waiting, for a request that has no exchange. Returns
- * false if none is free. Release the result with bulkhead_queue_give(); it is NULL if
+ * false if none is free. Release the result with bulkhead_queue_release(); it is NULL if
  * there is no limit. */
 bool bulkhead_queue_try(struct worker *worker, const struct worker_config_service *service,
                         struct bulkhead_state **ret_bulkhead);
-void bulkhead_queue_give(struct worker *worker, struct bulkhead_state *bulkhead);
+void bulkhead_queue_release(struct worker *worker, struct bulkhead_state *bulkhead);
 /* How many requests to the service may be in flight on the node; 0: unlimited. */
 uint32_t bulkhead_queue_limit(const struct worker_config_service *service);
 /* Records the latency of a request to the service, or the time until it timed out. */
-void bulkhead_queue_took(struct exchange *exchange, uint64_t took_us, uint64_t now_us);
+void bulkhead_queue_record_latency(struct exchange *exchange, uint64_t took_us,
+                                   uint64_t now_us);
 /* Reports that the route's limit (index 0) or the service's (1) was reached. */
 void bulkhead_queue_report_slot(const struct exchange *exchange, unsigned index);
 /* Whether the exchange must leave the endpoints' free slots to another client. */

@@ -15,7 +15,7 @@ static void schedule_scan(struct worker *worker, uint64_t at_ms)
 
 void endpoint_drain_others(struct worker *worker)
 {
-    uint64_t now_ms = core_now_ms(worker);
+    uint64_t now_ms = worker_now_ms(worker);
     struct table_slot *slot;
     size_t position = 0;
 
@@ -57,12 +57,13 @@ static void cut_drained(const struct worker_config_service *service, uint64_t no
 
 void endpoint_drain_sweep(struct worker *worker)
 {
-    uint64_t now_ms = core_now_ms(worker);
+    uint64_t now_ms = worker_now_ms(worker);
     struct table_slot *slot;
     size_t position = 0;
 
-    for (uint32_t i = 0; worker->serving != NULL && i < worker->serving->service_count; i++)
-        cut_drained(&worker->serving->services[i], now_ms);
+    for (uint32_t i = 0;
+         worker->worker_config != NULL && i < worker->worker_config->service_count; i++)
+        cut_drained(&worker->worker_config->services[i], now_ms);
     if (worker->pool.retire_ms == 0 || now_ms < worker->pool.retire_ms)
         return;
     worker->pool.retire_ms = 0;

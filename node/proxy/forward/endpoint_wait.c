@@ -29,7 +29,7 @@ bool endpoint_wait_begin(struct exchange *exchange, uint32_t tried_count)
     const struct worker_config_service *service = exchange->service;
     bool has_idle = false, has_others = false;
 
-    if (worker->count == 1 || exchange->place_waits >= WAITS_MAX)
+    if (worker->count == 1 || exchange->connection_waits >= WAITS_MAX)
         return false;
     for (uint32_t i = 0; i < service->target->endpoint_count && !has_idle; i++) {
         const struct endpoint *endpoint = service->endpoints[i];
@@ -41,29 +41,29 @@ bool endpoint_wait_begin(struct exchange *exchange, uint32_t tried_count)
     if (!has_idle && !has_others)
         return false;
     if (has_idle)
-        exchange->place_waits++;
+        exchange->connection_waits++;
     else
-        exchange->place_waits = WAITS_MAX;
-    exchange->is_placeless = true;
+        exchange->connection_waits = WAITS_MAX;
+    exchange->awaits_connection = true;
     if (exchange->tried_count > tried_count)
         exchange->tried_count = tried_count;
     exchange->phase = PHASE_WAIT;
-    exchange->try_due_ms =
-        core_after(worker, has_idle ? service->target->connect_timeout_ms : GRACE_MS);
+    exchange->try_due_ms = worker_deadline_after(
+        worker, has_idle ? service->target->connect_timeout_ms : GRACE_MS);
     list_append(&worker->queues.for_connection, &exchange->in_queue);
     exchange_rearm(exchange);
-    atomic_fetch_add(&worker->shared_counters->placeless, 1);
-    shared_zone_call(&worker->shared_counters->shared_zone, NULL);
+    atomic_fetch_add(&worker->shared_counters->connection_waiters, 1);
+    shared_zone_wake(&worker->shared_counters->shared_zone, NULL);
     return true;
 }
 
 void endpoint_wait_end(struct exchange *exchange)
 {
-    if (!exchange->is_placeless)
+    if (!exchange->awaits_connection)
         return;
-    exchange->is_placeless = false;
+    exchange->awaits_connection = false;
     list_remove(&exchange->in_queue);
-    atomic_fetch_sub(&exchange->worker->shared_counters->placeless, 1);
+    atomic_fetch_sub(&exchange->worker->shared_counters->connection_waiters, 1);
 }
 
 void endpoint_wait_run(struct worker *worker)

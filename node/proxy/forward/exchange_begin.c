@@ -120,7 +120,7 @@ static void refuse(struct exchange *exchange, enum reason reason, uint32_t allow
  * sends the Host of its own clients. */
 static bool is_misdirected(const struct exchange *exchange, struct slice host)
 {
-    const struct peer *peer = exchange->downstream->peer;
+    const struct client_info *peer = exchange->downstream->peer;
     struct slice server_name = conn_tls_server_name(peer->conn);
 
     return server_name.size > 0 && host.size > 0 &&
@@ -180,7 +180,7 @@ static enum reason write_head(struct exchange *exchange, const struct http_messa
                            SLICE("the route rewrites this request to an invalid path"));
     if (plan->rewrites_location && !location_prepare(exchange, message, host))
         return REASON_OVERLOADED;
-    h1_write_init(&out, exchange->worker->head, CORE_HEAD_BYTES);
+    h1_write_init(&out, exchange->worker->head, WORKER_HEAD_BYTES);
     header_rewrite_request(&out, exchange, message, target, host, vars);
     if (match_state_has_failed(&exchange->match))
         return REASON_REGEX_LIMIT;
@@ -196,7 +196,7 @@ static enum reason choose_service(struct exchange *exchange,
         affinity_service(exchange, vars->query, vars->client_ip);
     if (target == NULL)
         return REASON_NO_ENDPOINT;
-    exchange->service = &exchange->serving->services[target->number];
+    exchange->service = &exchange->worker_config->services[target->number];
     breaker_track_begin(exchange, vars->client_ip);
     return REASON_NONE;
 }
@@ -220,8 +220,8 @@ static void proxy(struct filter_ctx *ctx, struct slice *rest)
         return;
     }
     const struct http_message *message = ctx->query->message;
-    enum reason refusal = exchange->is_guest ? peer_relay_in_admit(exchange, message)
-                                             : choose_service(exchange, vars);
+    enum reason refusal = exchange->is_relayed_in ? peer_relay_in_admit(exchange, message)
+                                                  : choose_service(exchange, vars);
     if (refusal == REASON_NONE && exchange->is_grpc &&
         !body_limit_admits(exchange, SLICE("")))
         refusal = REASON_BODY_TOO_LARGE;
@@ -283,7 +283,7 @@ static void proxy(struct filter_ctx *ctx, struct slice *rest)
     }
     if (!exchange->body_done) {
         exchange_body(exchange, rest);
-        if (exchange->phase == PHASE_FREE || exchange->answer_started)
+        if (exchange->phase == PHASE_FREE || exchange->response_started)
             return;
     }
     exchange_dispatch(exchange);
@@ -344,7 +344,7 @@ static bool keep_paused(struct filter_ctx *ctx, const struct route_query *unchan
     if (ctx->pause_ms > 0) {
         if (!ctx->is_tcp)
             start_timeouts(exchange, ctx->query->message);
-        exchange->try_due_ms = core_now_ms(exchange->worker) + ctx->pause_ms;
+        exchange->try_due_ms = worker_now_ms(exchange->worker) + ctx->pause_ms;
     }
     exchange_rearm(exchange);
     return true;
@@ -366,7 +366,7 @@ static enum filter_result run_filters(struct filter_ctx *ctx, uint32_t from,
 static void filter_raw(struct filter_ctx *ctx, uint32_t from)
 {
     struct exchange *exchange = ctx->exchange;
-    const struct slice client_ip = peer_ip(exchange->downstream->peer);
+    const struct slice client_ip = client_info_ip(exchange->downstream->peer);
     const enum filter_result result = run_filters(ctx, from, FILTER_STAGE_UPSTREAM);
 
     if (result == FILTER_PAUSE)
@@ -384,7 +384,7 @@ static void filter_raw(struct filter_ctx *ctx, uint32_t from)
         exchange_fail(exchange, REASON_NO_ENDPOINT);
         return;
     }
-    exchange->service = &exchange->serving->services[target->number];
+    exchange->service = &exchange->worker_config->services[target->number];
     breaker_track_begin(exchange, client_ip);
     affinity_read(exchange, NULL, client_ip);
     retry_budget_enter(&exchange->service->live->budget);
@@ -405,7 +405,7 @@ void exchange_begin_raw(struct downstream *downstream, const struct plan *plan,
     exchange->held_is_all = true; /* nothing is sent before there is a connection */
     exchange->plan = plan;
     exchange->tier = plan->tier;
-    exchange->route = worker_config_route(exchange->serving, plan);
+    exchange->route = worker_config_route(exchange->worker_config, plan);
     exchange->idle_ms = plan->idle_ms;
     downstream->is_blocked = true;
     access_begin_raw(exchange, protocol, server_name);
@@ -415,7 +415,7 @@ void exchange_begin_raw(struct downstream *downstream, const struct plan *plan,
         return;
     }
     struct route_query query = {.host = server_name};
-    struct template_vars vars = {.client_ip = peer_ip(downstream->peer)};
+    struct template_vars vars = {.client_ip = client_info_ip(downstream->peer)};
     struct filter_ctx ctx = {
         .exchange = exchange, .plan = plan, .is_tcp = true, .query = &query, .vars = &vars};
     filter_raw(&ctx, 0);
@@ -480,7 +480,7 @@ void exchange_resume(struct exchange *exchange)
         filter_raw(&ctx, paused->position);
         return;
     }
-    if (exchange->total_due_ms <= core_now_ms(exchange->worker)) {
+    if (exchange->total_due_ms <= worker_now_ms(exchange->worker)) {
         exchange->total_due_ms = UINT64_MAX;
         result = filter_reject(&ctx, REASON_REQUEST_TIMEOUT);
     } else {
@@ -528,7 +528,8 @@ void exchange_begin(struct downstream *downstream, const struct http_message *me
                     struct slice *rest)
 {
     struct worker *worker = downstream->worker;
-    runtime_config_expect(downstream->peer->listener->serving->runtime, message->host_name);
+    runtime_config_prefetch(downstream->peer->listener->worker_config->runtime,
+                            message->host_name);
     struct exchange *exchange = exchange_take(downstream);
     if (exchange == NULL) {
         local_reply_malformed(downstream, 503, REASON_OVERLOADED);
@@ -537,8 +538,8 @@ void exchange_begin(struct downstream *downstream, const struct http_message *me
     exchange->method = message->method;
     exchange->minor = message->minor;
     exchange->client_keep_alive = message->keep_alive;
-    exchange->is_guest = peer_is_relay(downstream->peer);
-    exchange->is_grpc = (downstream->type->protocol.size > 0 || exchange->is_guest) &&
+    exchange->is_relayed_in = client_info_is_relay(downstream->peer);
+    exchange->is_grpc = (downstream->type->protocol.size > 0 || exchange->is_relayed_in) &&
                         grpc_is_call(message_value(message, HTTP_HEADER_CONTENT_TYPE));
     exchange->request_id =
         request_id_make(worker, &exchange->arena,
@@ -549,8 +550,8 @@ void exchange_begin(struct downstream *downstream, const struct http_message *me
 
     access_begin(exchange, message);
     tracing_begin(exchange, message);
-    if (!exchange->is_guest) /* another gateway's identity headers are trusted */
-        message = identity_headers_cleanse(exchange, message);
+    if (!exchange->is_relayed_in) /* another gateway's identity headers are trusted */
+        message = identity_headers_strip(exchange, message);
     if (message != NULL && message->host.size == 0)
         message = public_url_add_host(exchange, message);
     if (message == NULL) {
@@ -585,21 +586,21 @@ void exchange_begin(struct downstream *downstream, const struct http_message *me
     if (query.listener->https_redirects != NULL)
         query.is_forwarded_https =
             slice_equal(header_rewrite_scheme(downstream, message), SLICE("https"));
-    if (peer_is_secure(downstream->peer) && !exchange->is_guest &&
+    if (client_info_is_secure(downstream->peer) && !exchange->is_relayed_in &&
         is_misdirected(exchange, query.host)) {
-        exchange->route = worker_config_route(exchange->serving, NULL);
+        exchange->route = worker_config_route(exchange->worker_config, NULL);
         refuse(exchange, REASON_MISDIRECTED, 0, rest);
         return;
     }
     uint32_t allowed = 0;
-    const struct runtime_config *runtime = exchange->serving->runtime;
+    const struct runtime_config *runtime = exchange->worker_config->runtime;
     const struct plan *preflight =
-        exchange->is_guest ? NULL : runtime_config_preflight_plan(runtime, &query);
-    const struct plan *plan = exchange->is_guest ? &runtime_config_relay(runtime)->plan
+        exchange->is_relayed_in ? NULL : runtime_config_preflight_plan(runtime, &query);
+    const struct plan *plan = exchange->is_relayed_in ? &runtime_config_relay(runtime)->plan
                               : preflight != NULL
                                   ? preflight
                                   : runtime_config_plan(runtime, &query, &allowed);
-    if (plan != NULL && !exchange->is_guest && preflight == NULL)
+    if (plan != NULL && !exchange->is_relayed_in && preflight == NULL)
         path_result = request_path_check(runtime, &query, plan, &exchange->arena);
     if (match_state_has_failed(&exchange->match)) {
         refuse(exchange, REASON_REGEX_LIMIT, 0, rest);
@@ -614,7 +615,7 @@ void exchange_begin(struct downstream *downstream, const struct http_message *me
     }
     exchange->plan = plan;
     exchange->tier = plan == NULL ? 0 : plan->tier;
-    exchange->route = worker_config_route(exchange->serving, exchange->plan);
+    exchange->route = worker_config_route(exchange->worker_config, exchange->plan);
     access_routed(exchange);
     tracing_routed(exchange, message);
     const struct slice client_ip = header_rewrite_client_ip(downstream, message);
@@ -623,7 +624,7 @@ void exchange_begin(struct downstream *downstream, const struct http_message *me
         exchange->forwarded_ip = arena_copy(&exchange->arena, client_ip);
     }
     if (revocation_closes(&downstream->peer->revocation)) {
-        exchange->reason_detail = revocation_word(downstream->peer->revocation.cause);
+        exchange->reason_detail = revocation_name(downstream->peer->revocation.cause);
         refuse(exchange, REASON_REVOKED, 0, rest);
         return;
     }
@@ -634,13 +635,13 @@ void exchange_begin(struct downstream *downstream, const struct http_message *me
         return;
     }
     struct template_vars vars = {
-        .runtime = exchange->serving->runtime,
+        .runtime = exchange->worker_config->runtime,
         .plan = exchange->plan,
         .query = &query,
         .request_id = exchange->request_id,
         .client_ip = client_ip,
         .scheme = header_rewrite_scheme(downstream, message),
-        .cert_subject = peer_subject(downstream->peer),
+        .cert_subject = client_info_subject(downstream->peer),
         .consumer = exchange->consumer,
     };
     struct filter_ctx ctx = {.exchange = exchange,
@@ -658,7 +659,8 @@ void exchange_begin(struct downstream *downstream, const struct http_message *me
         return;
     }
     ctx.is_body_too_large = !begin_body(exchange, message);
-    const enum result method_result = request_method_settle(&query, plan, &exchange->arena);
+    const enum result method_result =
+        request_method_normalize(&query, plan, &exchange->arena);
     if (method_result != GW_OK) {
         refuse_path(exchange, method_result, SLICE("invalid method"),
                     SLICE("the methods HEAD and CONNECT must be in upper case"), rest);
@@ -666,7 +668,7 @@ void exchange_begin(struct downstream *downstream, const struct http_message *me
     }
     exchange->accepts_events = slice_starts_with(message_value(message, HTTP_HEADER_ACCEPT),
                                                  SLICE("text/event-stream"));
-    if (!exchange->is_guest && !grant_keep_head(exchange, message)) {
+    if (!exchange->is_relayed_in && !grant_keep_head(exchange, message)) {
         refuse(exchange, REASON_OVERLOADED, 0, rest);
         return;
     }

@@ -47,17 +47,17 @@ struct exchange *exchange_take(struct downstream *downstream)
     memset((char *)exchange + kept, 0, sizeof *exchange - kept);
     exchange->worker = worker;
     exchange->downstream = downstream;
-    exchange->serving = worker_config_pin(downstream->peer->listener->serving);
+    exchange->worker_config = worker_config_pin(downstream->peer->listener->worker_config);
     exchange->plan = NULL;
     exchange->route = worker->counts.unmatched;
     exchange->next_free = NULL;
     exchange->total_due_ms = exchange->try_due_ms = exchange->hedge_due_ms = UINT64_MAX;
     exchange->grpc_due_ms = UINT64_MAX;
     exchange->phase = PHASE_WAIT;
-    exchange->consumer = peer_subject(downstream->peer);
+    exchange->consumer = client_info_subject(downstream->peer);
     exchange->started_us = io_batch_read_clock(&worker->io);
     pause_check(worker, &worker->pause, exchange->started_us / 1000);
-    overload_note(&worker->overload, exchange->started_us, core_now_ms(worker));
+    overload_note(&worker->overload, exchange->started_us, worker_now_ms(worker));
     downstream->exchange = exchange;
     worker->exchange_count++;
     worker->exchanges_begun++;
@@ -78,7 +78,7 @@ void exchange_release_slots(struct exchange *exchange)
     if (exchange->is_in_budget)
         retry_budget_leave(&exchange->service->live->budget);
     exchange->is_retrying = exchange->is_in_budget = false;
-    body_buffer_drop(&exchange->held, &exchange->worker->blocks);
+    body_buffer_drop(&exchange->body_buffer, &exchange->worker->blocks);
 }
 
 void exchange_release(struct exchange *exchange)
@@ -86,10 +86,10 @@ void exchange_release(struct exchange *exchange)
     struct worker *worker = exchange->worker;
     exchange_release_slots(exchange);
     block_give(&worker->blocks, exchange->body_trailers);
-    block_give(&worker->blocks, exchange->answer_trailers);
-    exchange->body_trailers = exchange->answer_trailers = NULL;
+    block_give(&worker->blocks, exchange->response_trailers);
+    exchange->body_trailers = exchange->response_trailers = NULL;
     deadline_set(&exchange->deadline, UINT64_MAX);
-    worker_config_unpin(exchange->serving);
+    worker_config_unpin(exchange->worker_config);
     arena_reset(&exchange->arena);
     exchange->phase = PHASE_FREE;
     exchange->downstream->exchange = NULL;
@@ -146,7 +146,7 @@ void exchange_report_done(struct exchange *exchange)
 /* For drills. A relayed request counts at the gateway that the client is connected to. */
 static void count_as_lost(const struct exchange *exchange)
 {
-    if (!exchange->is_guest)
+    if (!exchange->is_relayed_in)
         failure_times_add(&exchange->worker->shared_counters->failure_times,
                           exchange->started_us / 1000);
 }
@@ -170,7 +170,7 @@ void exchange_account(struct exchange *exchange)
     const uint64_t took_us = time_monotonic_us() - exchange->started_us;
     worker_metrics_request(counts, exchange->route, (enum http_method)exchange->method,
                            exchange->status, took_us, exchange->body_size,
-                           exchange->answer_size);
+                           exchange->response_size);
     if (exchange->status >= 500 || exchange->status == 0)
         count_as_lost(exchange);
     if (exchange->status == 101)
@@ -260,7 +260,7 @@ void exchange_client_gone(struct exchange *exchange)
     if (was_blackholed && reason_text(reason)->status < 500) /* the client gave up */
         count_as_lost(exchange);
     /* A response that has begun keeps the status that the client saw. */
-    if (!exchange->answer_started)
+    if (!exchange->response_started)
         exchange->status = reason_text(reason)->status;
     exchange->reason = (uint8_t)reason;
     exchange_account(exchange);
@@ -275,12 +275,12 @@ void exchange_fail(struct exchange *exchange, enum reason reason)
         return;
     }
     hedge_cancel(exchange);
-    bulkhead_queue_stand_down(exchange);
+    bulkhead_queue_cancel_wait(exchange);
     if (reason == REASON_UPSTREAM_RESET && memory_limit_take_denial(exchange->worker))
         reason = blame_memory(exchange);
-    if (exchange_is_relayed_out(exchange) && !exchange->answer_started)
+    if (exchange_is_relayed_out(exchange) && !exchange->response_started)
         reason = peer_relay_out_reason(exchange, reason);
-    if (!exchange->answer_started && !exchange->is_raw) {
+    if (!exchange->response_started && !exchange->is_raw) {
         exchange->body_discard = true;
         if (exchange->hides_length) /* the gateway's own response is not encoded */
             exchange->change_count = exchange->plain_changes;

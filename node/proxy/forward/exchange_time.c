@@ -64,8 +64,8 @@ void exchange_rearm(struct exchange *exchange)
     if (hang_due_ms(exchange) < due_ms)
         due_ms = hang_due_ms(exchange);
     if (exchange->phase == PHASE_HOLE &&
-        core_now_ms(exchange->worker) + HOLE_POLL_MS < due_ms)
-        due_ms = core_now_ms(exchange->worker) + HOLE_POLL_MS;
+        worker_now_ms(exchange->worker) + HOLE_POLL_MS < due_ms)
+        due_ms = worker_now_ms(exchange->worker) + HOLE_POLL_MS;
     const uint64_t progress_ms = progress_due_ms(exchange);
     deadline_set(&exchange->deadline, progress_ms < due_ms ? progress_ms : due_ms);
 }
@@ -110,7 +110,7 @@ static void end_at_deadline(struct exchange *exchange)
 
     if (exchange->phase == PHASE_CONNECT || exchange->phase == PHASE_RESOLVE)
         reason = REASON_UPSTREAM_CONNECT;
-    attempt_give_up(exchange);
+    attempt_time_out(exchange);
     exchange_fail(exchange, reason);
 }
 
@@ -126,7 +126,7 @@ static void end_stalled(struct exchange *exchange)
         attempt_cancel(exchange);
         exchange_fail(exchange, REASON_REQUEST_TIMEOUT);
     } else {
-        attempt_give_up(exchange);
+        attempt_time_out(exchange);
         exchange_fail(exchange, REASON_UPSTREAM_TIMEOUT);
     }
 }
@@ -177,7 +177,7 @@ void exchange_time_postpone(struct deadline *deadline, uint64_t by_ms)
 
     if (exchange->phase == PHASE_FREE)
         return;
-    const uint64_t now_ms = core_now_ms(exchange->worker);
+    const uint64_t now_ms = worker_now_ms(exchange->worker);
     if (!exchange->has_client_deadline && exchange->total_due_ms != exchange->grpc_due_ms) {
         exchange->total_due_ms = deadline_later(exchange->total_due_ms, by_ms);
         if (exchange->total_due_ms > exchange->grpc_due_ms)

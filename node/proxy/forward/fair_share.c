@@ -21,13 +21,13 @@
 
 static uint64_t identify(const struct exchange *exchange)
 {
-    const struct peer *peer = exchange->downstream->peer;
+    const struct client_info *peer = exchange->downstream->peer;
     const bool is_proxy =
         !exchange->is_raw && header_rewrite_is_trusted(exchange->downstream);
     const bool is_proxy_subject =
-        is_proxy && exchange->consumer.data == peer_subject(peer).data;
+        is_proxy && exchange->consumer.data == client_info_subject(peer).data;
 
-    if (exchange->is_guest)
+    if (exchange->is_relayed_in)
         return exchange->client;
     if (exchange->consumer.size > 0 && !is_proxy_subject)
         return hash_keyed(exchange->consumer);
@@ -36,7 +36,7 @@ static uint64_t identify(const struct exchange *exchange)
     if (exchange->client >> 56 ==
         6) /* an IPv6 client has a whole network (breaker_track.c) */
         return exchange->client;
-    return is_proxy ? exchange->forwarded_client : hash_keyed(peer_ip(peer));
+    return is_proxy ? exchange->forwarded_client : hash_keyed(client_info_ip(peer));
 }
 
 /* 0: the client is not known. */
@@ -51,7 +51,7 @@ static uint64_t key_of(struct exchange *exchange, const struct fair_share *share
 
 static uint32_t held_by(const struct worker *worker, uint64_t key)
 {
-    return key == 0 ? 0 : in_flight_table_count(&worker->shared_counters->crowd, key);
+    return key == 0 ? 0 : in_flight_table_count(&worker->shared_counters->in_flight, key);
 }
 
 void fair_share_take(struct exchange *exchange, unsigned index, struct fair_share *share)
@@ -66,7 +66,7 @@ void fair_share_take(struct exchange *exchange, unsigned index, struct fair_shar
         list_append(&worker->queues.slot_holders, &claim->in_holders);
     if (key == 0)
         return;
-    in_flight_table_enter(&worker->shared_counters->crowd, key, IN_FLIGHT_TABLE_MOST,
+    in_flight_table_enter(&worker->shared_counters->in_flight, key, IN_FLIGHT_TABLE_MOST,
                           &claim->slots[index].place);
     if (key != top &&
         in_flight_table_place_count(claim->slots[index].place) > held_by(worker, top))
@@ -110,7 +110,7 @@ void fair_share_ask(struct exchange *exchange, struct fair_share *share)
 {
     struct shared_counters *shared_counters = exchange->worker->shared_counters;
     struct fair_share_claim *claim = &exchange->claim;
-    const uint64_t now_ms = core_now_ms(exchange->worker);
+    const uint64_t now_ms = worker_now_ms(exchange->worker);
 
     if (claim->asks_at == NULL) {
         const uint64_t half_ms = (claim->wait_due_ms - now_ms) / 2;
@@ -128,7 +128,7 @@ void fair_share_ask(struct exchange *exchange, struct fair_share *share)
     atomic_store(&share->tier, exchange->tier);
     if (atomic_load(&share->wanted) < atomic_load(&share->askers))
         atomic_fetch_add(&share->wanted, 1);
-    shared_zone_call(&shared_counters->shared_zone, NULL);
+    shared_zone_wake(&shared_counters->shared_zone, NULL);
 }
 
 void fair_share_withdraw(struct exchange *exchange)
@@ -162,7 +162,7 @@ static bool is_repeatable(const struct exchange *exchange)
 
 static bool is_uploading(const struct exchange *exchange)
 {
-    return !exchange->body_done && !exchange->answer_started && !exchange->is_grpc;
+    return !exchange->body_done && !exchange->response_started && !exchange->is_grpc;
 }
 
 /* UINT32_MAX: never. That applies to a TCP connection, whose state is not known, and to an
@@ -230,7 +230,7 @@ static void preempt_class(struct worker *worker, uint32_t age_ms)
         struct exchange *exchange = container_of(link, struct exchange, claim.in_holders);
         list_append(&worker->queues.slot_holders, link);
         if (least_age_ms(exchange) != age_ms ||
-            exchange->attempt_ms + age_ms > core_now_ms(worker))
+            exchange->attempt_ms + age_ms > worker_now_ms(worker))
             continue;
         const int index = find_wanted_slot(exchange);
         if (index >= 0)
@@ -244,9 +244,9 @@ void fair_share_run(struct worker *worker)
 
     /* Wake-ups are frequent at a full bulkhead, and each walk visits all slot holders. */
     if (atomic_load(&worker->shared_counters->shared_zone.slot_askers) == 0 ||
-        core_now_ms(worker) < worker->queues.preempt_from_ms)
+        worker_now_ms(worker) < worker->queues.preempt_from_ms)
         return;
-    worker->queues.preempt_from_ms = core_now_ms(worker) + FAIR_SHARE_POLL_MS / 5;
+    worker->queues.preempt_from_ms = worker_now_ms(worker) + FAIR_SHARE_POLL_MS / 5;
     for (size_t i = 0; i < sizeof ages_ms / sizeof ages_ms[0]; i++)
         preempt_class(worker, ages_ms[i]);
 }

@@ -67,9 +67,9 @@ bool fallback_take(struct exchange *exchange, enum reason reason)
     const struct worker_config_service *first =
         exchange_is_relayed_out(exchange) ? exchange->relay_out_for : exchange->service;
     struct worker_config_service *service =
-        fallback->service == NULL
-            ? NULL
-            : worker_config_other(exchange->serving, first->target, fallback->service);
+        fallback->service == NULL ? NULL
+                                  : worker_config_other(exchange->worker_config,
+                                                        first->target, fallback->service);
     /* With no endpoint in the region, the first failure is more informative. */
     if (service != NULL && first->target->is_strictly_local &&
         service->target->balance_set.member_count == 0)

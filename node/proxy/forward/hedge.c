@@ -110,11 +110,12 @@ static void take_over(struct hedge *hedge)
     hedge->upstream->user = exchange;
     exchange->phase = hedge->is_sent ? PHASE_SENT : PHASE_CONNECT;
     if (!hedge->is_sent)
-        exchange->try_due_ms =
-            core_after(exchange->worker, exchange->service->target->connect_timeout_ms);
+        exchange->try_due_ms = worker_deadline_after(
+            exchange->worker, exchange->service->target->connect_timeout_ms);
     else
-        exchange->try_due_ms =
-            per_try_ms == 0 ? UINT64_MAX : core_after(exchange->worker, per_try_ms);
+        exchange->try_due_ms = per_try_ms == 0
+                                   ? UINT64_MAX
+                                   : worker_deadline_after(exchange->worker, per_try_ms);
     release(hedge);
     hang_watch_attempt(exchange);
     exchange_rearm(exchange);
@@ -141,7 +142,7 @@ static void send_all(struct hedge *hedge)
 {
     struct send_vec send_vec;
 
-    tracing_tell(hedge->exchange, &hedge->span);
+    tracing_write_parent(hedge->exchange, &hedge->span);
     attempt_gather(hedge->exchange, &send_vec);
     hedge->is_sent = true;
     if (upstream_send(hedge->upstream, &send_vec) == CONN_FAILED)
@@ -176,14 +177,14 @@ static void on_trailers(struct upstream *upstream, struct slice lines)
 {
     struct exchange *exchange = ((struct hedge *)upstream->user)->exchange;
 
-    trailers_add(exchange, &exchange->answer_trailers,
+    trailers_add(exchange, &exchange->response_trailers,
                  lines); /* dropped if out of memory */
 }
 
 static void drop_trailers(struct exchange *exchange)
 {
-    block_give(&exchange->worker->blocks, exchange->answer_trailers);
-    exchange->answer_trailers = NULL;
+    block_give(&exchange->worker->blocks, exchange->response_trailers);
+    exchange->response_trailers = NULL;
 }
 
 static void on_response(struct upstream *upstream, const struct http_message *message,
@@ -210,12 +211,12 @@ static void on_response(struct upstream *upstream, const struct http_message *me
     }
     count(exchange, HEDGE_WON);
     if (hedge->is_resend &&
-        hang_resend_won(exchange, core_now_ms(exchange->worker) - hedge->attempt_ms))
-        attempt_give_up(exchange);
+        hang_resend_won(exchange, worker_now_ms(exchange->worker) - hedge->attempt_ms))
+        attempt_time_out(exchange);
     else
         attempt_cancel(exchange);
     take_over(hedge);
-    response_events.answered(upstream, message, rest);
+    response_events.responded(upstream, message, rest);
 }
 
 static void on_received(struct upstream *upstream, struct slice data)
@@ -229,7 +230,7 @@ static void on_ended(struct upstream *upstream, enum upstream_end how)
     struct hedge *hedge = upstream->user;
     /* A closed kept-alive connection or a refused stream is not the endpoint's failure. */
     bool is_stale =
-        how == UPSTREAM_UNPROCESSED || (hedge->was_reused && !upstream->has_answered);
+        how == UPSTREAM_UNPROCESSED || (hedge->was_reused && !upstream->has_responded);
 
     end(hedge, how == UPSTREAM_INVALID ? OUTCOME_INVALID
                : is_stale              ? OUTCOME_CANCELLED
@@ -244,7 +245,7 @@ static void on_drained(struct upstream *upstream, bool is_broken)
 }
 
 static const struct upstream_events hedge_events = {.connected = on_connected,
-                                                    .answered = on_response,
+                                                    .responded = on_response,
                                                     .received = on_received,
                                                     .trailers = on_trailers,
                                                     .ended = on_ended,
@@ -303,19 +304,19 @@ static const struct address *address_of(struct endpoint *endpoint, struct addres
 static void begin(struct exchange *exchange, uint32_t index, uint64_t at_us, bool is_resend)
 {
     struct endpoint *endpoint = exchange->service->endpoints[index];
-    const struct pool_call request = {.peer = exchange->downstream->peer,
-                                      .client = exchange->forwarded_client};
+    const struct connection_request request = {.peer = exchange->downstream->peer,
+                                               .client = exchange->forwarded_client};
     const struct address *address;
     struct address storage;
 
     if (!pick_endpoint_enter(exchange->worker, exchange->service, index))
         return;
-    struct upstream *upstream = pool_take(endpoint, &request);
+    struct upstream *upstream = connection_pool_take(endpoint, &request);
     bool was_reused = upstream != NULL && upstream->is_connected;
 
     if (upstream == NULL) {
         if ((address = address_of(endpoint, &storage)) == NULL ||
-            (upstream = pool_connect(endpoint, address, &request)) == NULL) {
+            (upstream = connection_pool_connect(endpoint, address, &request)) == NULL) {
             endpoint_live_drop(&endpoint->live); /* as if no other endpoint existed */
             return;
         }
@@ -333,7 +334,7 @@ static void begin(struct exchange *exchange, uint32_t index, uint64_t at_us, boo
     hedge->index = index;
     hedge->span = tracing_attempt(exchange);
     hedge->attempt_us = at_us;
-    hedge->attempt_ms = core_now_ms(exchange->worker);
+    hedge->attempt_ms = worker_now_ms(exchange->worker);
     hedge->was_reused = was_reused;
     hedge->is_resend = is_resend;
     count(exchange, HEDGE_SENT);
@@ -360,7 +361,7 @@ void hedge_start(struct exchange *exchange)
         exchange->tried[exchange->tried_count++] = index;
     if (exchange->hedge_count < exchange->plan->hedge->max)
         exchange->hedge_due_ms =
-            core_now_ms(exchange->worker) + exchange->plan->hedge->after_ms;
+            worker_now_ms(exchange->worker) + exchange->plan->hedge->after_ms;
     begin(exchange, index, at_us, false);
 }
 

@@ -23,7 +23,7 @@ enum interim_result interim_relay(struct exchange *exchange,
         exchange->expects = false;
     }
     exchange_touch(exchange);
-    h1_write_init(&out, exchange->worker->head, CORE_HEAD_BYTES);
+    h1_write_init(&out, exchange->worker->head, WORKER_HEAD_BYTES);
     header_rewrite_interim(&out, exchange, message);
     if (out.failed)
         return INTERIM_OK;

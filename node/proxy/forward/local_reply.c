@@ -51,9 +51,9 @@ static void write_common(struct h1_write *out, const struct exchange *exchange,
     struct worker *worker = exchange->worker;
     if (body_size != NO_LENGTH)
         h1_write_header_u64(out, SLICE("content-length"), body_size);
-    header_rewrite_ours(out, exchange, SLICE("date"),
-                        http_date_at(&worker->date, core_wall_ms(worker)));
-    header_rewrite_ours(out, exchange, SLICE("x-request-id"), exchange->request_id);
+    header_rewrite_add_own(out, exchange, SLICE("date"),
+                           http_date_at(&worker->date, worker_wall_ms(worker)));
+    header_rewrite_add_own(out, exchange, SLICE("x-request-id"), exchange->request_id);
     if (exchange_decide_close(exchange))
         h1_write_literal(out, "connection: close\r\n");
     else if (exchange->minor == 0)
@@ -75,9 +75,9 @@ static void write_changes(struct h1_write *out, const struct exchange *exchange,
 static void write_reason(struct h1_write *out, const struct exchange *exchange)
 {
     if (exchange->reason != REASON_NONE &&
-        runtime_config_settings(exchange->serving->runtime)->reason_header)
-        header_rewrite_ours(out, exchange, SLICE("gw-reason"),
-                            reason_text((enum reason)exchange->reason)->word);
+        runtime_config_settings(exchange->worker_config->runtime)->reason_header)
+        header_rewrite_add_own(out, exchange, SLICE("gw-reason"),
+                               reason_text((enum reason)exchange->reason)->word);
 }
 
 /* A local reply always has a known length, so it is never chunked. */
@@ -90,10 +90,10 @@ static void send_response(struct exchange *exchange, const struct h1_write *out,
     send_vec_init(&send_vec, h1_write_slice(out), false);
     send_vec.is_last = true;
     if (body.size > 0 && exchange->method != HTTP_METHOD_HEAD) {
-        exchange->answer_size = body.size;
+        exchange->response_size = body.size;
         send_vec_piece(&send_vec, body);
     }
-    exchange->answer_started = true;
+    exchange->response_started = true;
     enum conn_result result = downstream_send(downstream, &send_vec);
     if (result == CONN_FAILED) {
         exchange_client_gone(exchange);
@@ -108,7 +108,7 @@ static unsigned grpc_status_for(const struct exchange *exchange,
 {
     if (text->status == 413)
         return GRPC_RESOURCE_EXHAUSTED;
-    if (text->status >= 500 && exchange->grpc_due_ms <= core_now_ms(exchange->worker))
+    if (text->status >= 500 && exchange->grpc_due_ms <= worker_now_ms(exchange->worker))
         return GRPC_DEADLINE_EXCEEDED;
     return grpc_status_of(text->status);
 }
@@ -126,7 +126,7 @@ bool local_reply_grpc_trailers(struct exchange *exchange, enum reason reason)
         (status != GRPC_RESOURCE_EXHAUSTED && status != GRPC_DEADLINE_EXCEEDED &&
          reason != REASON_REVOKED))
         return false;
-    h1_write_init(&out, exchange->worker->head, CORE_HEAD_BYTES);
+    h1_write_init(&out, exchange->worker->head, WORKER_HEAD_BYTES);
     h1_write_literal(&out, "0\r\n");
     h1_write_header_u64(&out, SLICE("grpc-status"), status);
     h1_write_header(&out, SLICE("grpc-message"), text->detail);
@@ -150,16 +150,16 @@ static void local_reply_grpc(struct exchange *exchange, const struct reason_text
     struct worker *worker = exchange->worker;
     struct h1_write out;
 
-    h1_write_init(&out, worker->head, CORE_HEAD_BYTES);
+    h1_write_init(&out, worker->head, WORKER_HEAD_BYTES);
     h1_write_status_line(&out, 200, (struct slice){NULL, 0});
     h1_write_literal(&out, "content-type: application/grpc\r\n");
     h1_write_header_u64(&out, SLICE("grpc-status"), grpc_status_for(exchange, text));
     h1_write_header(&out, SLICE("grpc-message"), text->detail); /* plain, without '%' */
-    if (runtime_config_settings(exchange->serving->runtime)->reason_header)
+    if (runtime_config_settings(exchange->worker_config->runtime)->reason_header)
         h1_write_header(&out, SLICE("gw-reason"), text->word);
-    if (exchange->is_guest) /* the relaying gateway reads the reason here */
+    if (exchange->is_relayed_in) /* the relaying gateway reads the reason here */
         h1_write_header(&out, SLICE("gw-relay"), text->word);
-    h1_write_date(&out, &worker->date, core_wall_ms(worker));
+    h1_write_date(&out, &worker->date, worker_wall_ms(worker));
     h1_write_header(&out, SLICE("x-request-id"), exchange->request_id);
     if (exchange_decide_close(exchange)) /* another gateway may relay over HTTP/1 */
         h1_write_literal(&out, "connection: close\r\n");
@@ -169,10 +169,10 @@ static void local_reply_grpc(struct exchange *exchange, const struct reason_text
 
 static void write_challenge(struct h1_write *out, const struct exchange *exchange)
 {
-    const struct plan_guard *guard = exchange->plan == NULL ? NULL : exchange->plan->guard;
+    const struct plan_auth *auth = exchange->plan == NULL ? NULL : exchange->plan->auth;
 
-    if (guard != NULL && guard->auth != NULL && guard->auth->challenge.size > 0)
-        h1_write_header(out, SLICE("www-authenticate"), guard->auth->challenge);
+    if (auth != NULL && auth->auth != NULL && auth->auth->challenge.size > 0)
+        h1_write_header(out, SLICE("www-authenticate"), auth->auth->challenge);
 }
 
 /* Headers that describe a body, and so must go when the body is replaced. */
@@ -197,13 +197,13 @@ static bool local_reply_denial(struct exchange *exchange, struct slice problem)
     struct slice lines = denial->headers, name, value;
     struct h1_write out;
 
-    h1_write_init(&out, exchange->worker->head, CORE_HEAD_BYTES);
+    h1_write_init(&out, exchange->worker->head, WORKER_HEAD_BYTES);
     h1_write_status_line(&out, denial->status, (struct slice){NULL, 0});
     if (!has_page && body.size > 0)
         h1_write_literal(&out, "content-type: application/problem+json\r\n");
     while (field_lines_next(&lines, &name, &value)) {
         if (!describes_body(name))
-            header_rewrite_ours(&out, exchange, name, value);
+            header_rewrite_add_own(&out, exchange, name, value);
         else if (has_page)
             h1_write_header(&out, name, value);
     }
@@ -245,7 +245,7 @@ void local_reply_problem(struct exchange *exchange, enum reason reason, uint32_t
     }
     if (exchange->denial != NULL && local_reply_denial(exchange, problem))
         return;
-    h1_write_init(&out, worker->head, CORE_HEAD_BYTES);
+    h1_write_init(&out, worker->head, WORKER_HEAD_BYTES);
     h1_write_status_line(&out, text->status, (struct slice){NULL, 0});
     h1_write_literal(&out, "content-type: application/problem+json\r\n");
     write_reason(&out, exchange);
@@ -256,7 +256,7 @@ void local_reply_problem(struct exchange *exchange, enum reason reason, uint32_t
         h1_write_header_u64(&out, SLICE("retry-after"), exchange->retry_after_s);
     if (reason == REASON_METHOD_NOT_ALLOWED)
         write_allowed(&out, allowed);
-    if (exchange->is_guest)
+    if (exchange->is_relayed_in)
         h1_write_header(&out, SLICE("gw-relay"), text->word);
     size_t before = out.size;
     write_changes(&out, exchange, SLICE("content-type")); /* keeps the problem's type */
@@ -272,7 +272,7 @@ void local_reply_options(struct exchange *exchange, uint32_t allowed)
 {
     struct h1_write out;
     exchange->status = 204;
-    h1_write_init(&out, exchange->worker->head, CORE_HEAD_BYTES);
+    h1_write_init(&out, exchange->worker->head, WORKER_HEAD_BYTES);
     h1_write_status_line(&out, 204, (struct slice){NULL, 0});
     write_allowed(&out, allowed);
     write_common(&out, exchange, NO_LENGTH);
@@ -291,16 +291,16 @@ void local_reply_malformed(struct downstream *downstream, unsigned status,
     struct slice request_id = slice_of(memory, (size_t)size);
     struct slice problem = problem_body(body, status, reason_text(reason), request_id);
 
-    h1_write_init(&out, worker->head, CORE_HEAD_BYTES);
+    h1_write_init(&out, worker->head, WORKER_HEAD_BYTES);
     h1_write_status_line(&out, status, (struct slice){NULL, 0});
     h1_write_literal(&out, "content-type: application/problem+json\r\n");
-    if (runtime_config_settings(downstream->peer->listener->serving->runtime)
+    if (runtime_config_settings(downstream->peer->listener->worker_config->runtime)
             ->reason_header)
         h1_write_header(&out, SLICE("gw-reason"), reason_text(reason)->word);
     if (status == 405)
         h1_write_literal(&out, "allow: GET, HEAD, POST, PUT, DELETE, PATCH, OPTIONS\r\n");
     h1_write_header_u64(&out, SLICE("content-length"), problem.size);
-    h1_write_date(&out, &worker->date, core_wall_ms(worker));
+    h1_write_date(&out, &worker->date, worker_wall_ms(worker));
     h1_write_header(&out, SLICE("x-request-id"), request_id);
     h1_write_literal(&out, "connection: close\r\n");
     h1_write_end(&out);
@@ -340,7 +340,7 @@ void local_reply_plan(struct exchange *exchange, const struct template_vars *var
         return;
     }
     exchange->status = plan->status;
-    h1_write_init(&out, worker->head, CORE_HEAD_BYTES);
+    h1_write_init(&out, worker->head, WORKER_HEAD_BYTES);
     h1_write_status_line(&out, plan->status, (struct slice){NULL, 0});
     if (plan->redirect_location != NULL)
         h1_write_header_checked(&out, SLICE("location"),

@@ -53,8 +53,8 @@ static void read_origin(struct exchange *exchange, const struct http_message *me
         client = UINT64_C(9) << 56 |
                  hash_stable(region) >> 8; /* not a network: see breaker_track.c */
     exchange->client = client;
-    exchange->guest_route = runtime_config_route_health_state(
-        exchange->serving->runtime, exchange->service->target, rest);
+    exchange->relayed_route = runtime_config_route_health_state(
+        exchange->worker_config->runtime, exchange->service->target, rest);
 }
 
 static bool has_short_deadline(const struct http_message *message)
@@ -71,16 +71,17 @@ static bool has_capacity(const struct exchange *exchange,
 {
     const struct worker *worker = exchange->worker;
     const struct runtime_config_relay *relay =
-        runtime_config_relay(exchange->serving->runtime);
+        runtime_config_relay(exchange->worker_config->runtime);
     const struct relay_capacity all = {.in_flight = worker->exchange_count,
-                                       .guests = worker->guest_count + 1,
+                                       .relayed_in_count = worker->relayed_in_count + 1,
                                        .share = relay->spare};
-    const struct bulkhead_state_node *node = service->live->gate.node;
+    const struct bulkhead_state_node *node = service->live->bulkhead.node;
     const uint32_t in_flight = atomic_load(&node->bulkhead.in_flight);
-    const uint32_t relayed = atomic_load(&node->guests); /* some may hold no slot */
+    const uint32_t relayed =
+        atomic_load(&node->relayed_in_count); /* some may hold no slot */
     const struct relay_capacity here = {.in_flight =
                                             (in_flight > relayed ? in_flight : relayed) + 1,
-                                        .guests = relayed + 1,
+                                        .relayed_in_count = relayed + 1,
                                         .share = relay->spare};
     uint32_t limit = bulkhead_queue_limit(service);
 
@@ -110,44 +111,44 @@ bool peer_relay_in_is_member(const struct client_cert *client_cert,
 static bool is_member(const struct exchange *exchange,
                       const struct runtime_config_relay *relay)
 {
-    const struct peer *peer = exchange->downstream->peer;
+    const struct client_info *peer = exchange->downstream->peer;
 
-    return peer_is_secure(peer) ? peer_relay_in_is_member(peer->client_cert, relay)
-                                : relay->listener.tls == NULL;
+    return client_info_is_secure(peer) ? peer_relay_in_is_member(peer->client_cert, relay)
+                                       : relay->listener.tls == NULL;
 }
 
 enum reason peer_relay_in_admit(struct exchange *exchange,
                                 const struct http_message *message)
 {
-    struct worker_config *serving = exchange->serving;
+    struct worker_config *worker_config = exchange->worker_config;
     struct worker *worker = exchange->worker;
     struct relay_header header;
     const struct target_service *target =
         read_header(message, &header)
-            ? runtime_config_service(serving->runtime, header.service)
+            ? runtime_config_service(worker_config->runtime, header.service)
             : NULL;
 
     if (target == NULL || /* not yet configured here, or deleted */
-        !is_member(exchange, runtime_config_relay(serving->runtime))) {
+        !is_member(exchange, runtime_config_relay(worker_config->runtime))) {
         worker_metrics_relay(&worker->counts, RELAY_IN_UNKNOWN);
         return REASON_REGION_PATH;
     }
     /* A gateway with an older configuration or release can relay a request for a strictly
      * local Service out of its region. */
     if (target->is_strictly_local &&
-        !slice_equal(header.region, runtime_config_node_region(serving->runtime))) {
+        !slice_equal(header.region, runtime_config_node_region(worker_config->runtime))) {
         worker_metrics_relay(&worker->counts, RELAY_IN_UNKNOWN);
         return REASON_REGION_PATH;
     }
-    if (!has_capacity(exchange, &serving->services[target->number])) {
-        worker_metrics_relay(&worker->counts, RELAY_IN_NO_ROOM);
+    if (!has_capacity(exchange, &worker_config->services[target->number])) {
+        worker_metrics_relay(&worker->counts, RELAY_IN_NO_CAPACITY);
         return REASON_REGION_PATH;
     }
     worker_metrics_relay(&worker->counts, RELAY_IN);
-    exchange->service = &serving->services[target->number];
-    exchange->hosts = exchange->service->live;
-    atomic_fetch_add(&exchange->hosts->gate.node->guests, 1);
-    worker->guest_count++;
+    exchange->service = &worker_config->services[target->number];
+    exchange->relayed_service = exchange->service->live;
+    atomic_fetch_add(&exchange->relayed_service->bulkhead.node->relayed_in_count, 1);
+    worker->relayed_in_count++;
     exchange->tier = (uint8_t)header.tier;
     exchange->idle_ms = (uint32_t)header.idle_ms;
     exchange->header_timeout_ms = read_header_timeout_ms(message);
@@ -158,9 +159,9 @@ enum reason peer_relay_in_admit(struct exchange *exchange,
 
 void peer_relay_in_leave(struct exchange *exchange)
 {
-    if (exchange->hosts == NULL)
+    if (exchange->relayed_service == NULL)
         return;
-    atomic_fetch_sub(&exchange->hosts->gate.node->guests, 1);
-    exchange->worker->guest_count--;
-    exchange->hosts = NULL;
+    atomic_fetch_sub(&exchange->relayed_service->bulkhead.node->relayed_in_count, 1);
+    exchange->worker->relayed_in_count--;
+    exchange->relayed_service = NULL;
 }

@@ -22,8 +22,8 @@
 /* A TCP connection cannot be relayed, because it has no header to name the service. */
 static bool may_be_relayed(const struct exchange *exchange)
 {
-    return exchange->serving->relay.target != NULL && !exchange->is_raw &&
-           !exchange->is_guest && !exchange_is_relayed_out(exchange) &&
+    return exchange->worker_config->relay.target != NULL && !exchange->is_raw &&
+           !exchange->is_relayed_in && !exchange_is_relayed_out(exchange) &&
            exchange->held_is_all;
 }
 
@@ -36,7 +36,7 @@ static bool add_relay_headers(struct exchange *exchange)
 
     h1_write_init(&out, text, sizeof text);
     h1_write_literal(&out, "gw-relay: ");
-    struct slice region = runtime_config_node_region(exchange->serving->runtime);
+    struct slice region = runtime_config_node_region(exchange->worker_config->runtime);
     h1_write_bytes(&out, region.data, region.size);
     h1_write_literal(&out, "/");
     struct slice name = exchange->service->target->name;
@@ -51,7 +51,7 @@ static bool add_relay_headers(struct exchange *exchange)
     h1_write_bytes(&out, terms, (size_t)size);
     h1_write_bytes(&out, exchange->plan->route.data, exchange->plan->route.size);
     h1_write_literal(&out, "\r\n");
-    if (evidence_is_deadline_short(exchange, core_now_ms(exchange->worker)))
+    if (evidence_is_deadline_short(exchange, worker_now_ms(exchange->worker)))
         h1_write_literal(&out, "gw-relay: short-deadline\r\n");
     if (out.failed || !deadline_header_add(exchange, h1_write_slice(&out)))
         return false;
@@ -76,30 +76,30 @@ static enum peer_relay_out take(struct exchange *exchange)
     exchange->is_counted_surplus = exchange->is_surplus;
     exchange->worker->surplus_count += exchange->is_surplus;
     worker_metrics_relay(counts, exchange->is_surplus ? RELAY_OUT_SURPLUS : RELAY_OUT);
-    fallback_change(exchange, &exchange->serving->relay);
+    fallback_change(exchange, &exchange->worker_config->relay);
     bulkhead_queue_enter(exchange);
     return PEER_RELAY_OUT_TAKEN;
 }
 
 enum peer_relay_out peer_relay_out_take(struct exchange *exchange)
 {
-    return may_be_relayed(exchange) && pick_gateway_is_well_elsewhere(exchange)
+    return may_be_relayed(exchange) && pick_gateway_is_healthy_elsewhere(exchange)
                ? take(exchange)
                : PEER_RELAY_OUT_NONE;
 }
 
-bool peer_relay_out_has_room(const struct exchange *exchange)
+bool peer_relay_out_has_capacity(const struct exchange *exchange)
 {
-    const struct worker_config_service *relay = &exchange->serving->relay;
+    const struct worker_config_service *relay = &exchange->worker_config->relay;
     const struct worker *worker = exchange->worker;
 
     if (!may_be_relayed(exchange) || exchange->plan->action != PLAN_PROXY ||
-        core_now_ms(worker) < worker->surplus_from_ms ||
+        worker_now_ms(worker) < worker->surplus_from_ms ||
         worker->surplus_count > worker->exchange_count / SURPLUS_PART)
         return false;
     for (uint32_t i = 0; i < relay->target->endpoint_count; i++)
         if (health_slot_share(relay->target->endpoints[i].health_state) >=
-            PICK_GATEWAY_SURPLUS_ROOM)
+            PICK_GATEWAY_SURPLUS_SPARE)
             return true;
     return false;
 }
@@ -129,27 +129,28 @@ void peer_relay_out_leave(struct exchange *exchange)
     peer_relay_out_end(exchange);
     exchange->is_surplus = false;
     exchange->relay_out_for = NULL;
-    exchange->told_reason = REASON_NONE;
+    exchange->relay_reason = REASON_NONE;
     exchange->head = exchange->direct_head;
     exchange->head_end = exchange->direct_end;
 }
 
-bool peer_relay_out_answered(struct exchange *exchange, const struct http_message *message)
+bool peer_relay_out_read_response(struct exchange *exchange,
+                                  const struct http_message *message)
 {
     const struct http_header *header = message_header(message, HTTP_HEADER_GW_RELAY);
     char word[32];
 
-    exchange->told_reason = REASON_NONE;
+    exchange->relay_reason = REASON_NONE;
     if (header == NULL || header->value.size >= sizeof word)
         return false;
     memcpy(word, header->value.data, header->value.size);
     word[header->value.size] = '\0';
-    enum reason reason = reason_from_word(word);
-    exchange->told_reason = (uint8_t)reason;
+    enum reason reason = reason_from_name(word);
+    exchange->relay_reason = (uint8_t)reason;
     if (exchange->is_surplus && (reason == REASON_REGION_PATH || reason == REASON_SHED ||
                                  reason == REASON_OVERLOADED)) { /* it has no capacity */
         exchange->worker->surplus_from_ms =
-            core_now_ms(exchange->worker) + SURPLUS_PAUSE_MS;
+            worker_now_ms(exchange->worker) + SURPLUS_PAUSE_MS;
         attempt_cancel(exchange);
         shed(exchange);
         return true;

@@ -21,7 +21,7 @@ enum peer_relay_out peer_relay_out_take(struct exchange *exchange);
 /* Whether another node may take a request that this one would shed. Relaying costs nearly
  * as much as serving, so at most a tenth of the requests in flight are relayed, and the
  * rest are shed. */
-bool peer_relay_out_has_room(const struct exchange *exchange);
+bool peer_relay_out_has_capacity(const struct exchange *exchange);
 /* Relays such a request, or sheds it if no gateway has capacity after all. */
 void peer_relay_out_take_surplus(struct exchange *exchange);
 /* Stops counting the request towards that tenth. */
@@ -29,7 +29,8 @@ void peer_relay_out_end(struct exchange *exchange);
 
 /* The other gateway's response head has arrived. Returns true if it was a rejection and
  * the request was shed or went to the fallback; the exchange may then be over. */
-bool peer_relay_out_answered(struct exchange *exchange, const struct http_message *message);
+bool peer_relay_out_read_response(struct exchange *exchange,
+                                  const struct http_message *message);
 /* Maps a failure to reach the other gateway to the reason that the client gets. */
 enum reason peer_relay_out_reason(struct exchange *exchange, enum reason reason);
 /* Cancels the relaying, and restores the head for a direct attempt. */

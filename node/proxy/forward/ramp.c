@@ -29,7 +29,7 @@ bool ramp_applies(const struct exchange *exchange)
 {
     const struct target_service *target = exchange->service->target;
 
-    if (health_slot_is_calm(target->health_state) && exchange->ramp_due_ms == 0)
+    if (health_slot_is_unrestricted(target->health_state) && exchange->ramp_due_ms == 0)
         return false;
     return target->concurrency.most == 0 &&
            (exchange->ramp_due_ms != 0 || share_of(exchange) < HEALTH_STATE_ALL);
@@ -62,8 +62,8 @@ static uint64_t longest_wait_ms(const struct exchange *exchange, uint64_t now_ms
 
 bool ramp_delays(struct exchange *exchange)
 {
-    const struct bulkhead_state_node *node = exchange->service->live->gate.node;
-    const uint64_t now_ms = core_now_ms(exchange->worker);
+    const struct bulkhead_state_node *node = exchange->service->live->bulkhead.node;
+    const uint64_t now_ms = worker_now_ms(exchange->worker);
 
     if (breaker_track_is_trial(exchange) ||
         atomic_load(&node->bulkhead.in_flight) < bound_of(exchange))
@@ -74,7 +74,7 @@ bool ramp_delays(struct exchange *exchange)
         return false;
     exchange->phase = PHASE_QUEUE;
     exchange->waits_since_us = time_monotonic_us();
-    exchange->try_due_ms = core_after(exchange->worker, POLL_MS);
+    exchange->try_due_ms = worker_deadline_after(exchange->worker, POLL_MS);
     exchange_rearm(exchange);
     return true;
 }

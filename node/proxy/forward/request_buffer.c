@@ -36,9 +36,9 @@ bool request_buffer_continue(struct exchange *exchange)
     return false;
 }
 
-bool request_buffer_has_room(const struct exchange *exchange, size_t size)
+bool request_buffer_has_capacity(const struct exchange *exchange, size_t size)
 {
-    const uint64_t body_size = (uint64_t)exchange->held.size + size;
+    const uint64_t body_size = (uint64_t)exchange->body_buffer.size + size;
     const uint64_t limit = exchange->worker->memory_limit.limit_bytes;
 
     return body_size <= BODY_BUFFER_RUN_BYTES ||
@@ -67,7 +67,7 @@ void request_buffer_end(struct exchange *exchange)
         return;
     const size_t removed =
         request_buffer_unchunk((char *)(uintptr_t)exchange->head.data, exchange->head.size,
-                               (uint32_t)exchange->held.size);
+                               (uint32_t)exchange->body_buffer.size);
     exchange->head.size -= removed;
     if (exchange->head_end != NULL)
         exchange->head_end -= removed;

@@ -14,7 +14,7 @@ bool request_buffer_is_wanted(const struct exchange *exchange);
  * is over. */
 bool request_buffer_continue(struct exchange *exchange);
 /* Whether the memory budget allows `size` more bytes of this body. */
-bool request_buffer_has_room(const struct exchange *exchange, size_t size);
+bool request_buffer_has_capacity(const struct exchange *exchange, size_t size);
 /* The body is complete: changes chunked framing in the upstream head to Content-Length. */
 void request_buffer_end(struct exchange *exchange);
 /* Replaces the Transfer-Encoding line of a request that the gateway wrote with

@@ -25,11 +25,11 @@
 static void relay_body(struct exchange *exchange, struct slice head, struct slice data)
 {
     struct downstream *downstream = exchange->downstream;
-    enum body_stream_result result = body_stream_answer(exchange, head, &data);
+    enum body_stream_result result = body_stream_response(exchange, head, &data);
     switch (result) {
     case BODY_STREAM_OK:
     case BODY_STREAM_BLOCKED:
-        if (exchange->answer_done) {
+        if (exchange->response_done) {
             /* Bytes after the response must not be read as the next response. */
             exchange->upstream_unclean = data.size > 0;
             exchange_finish(exchange, result == BODY_STREAM_BLOCKED);
@@ -69,11 +69,11 @@ static void record_response(struct exchange *exchange, const struct http_message
     exchange->grpc_status = exchange->is_grpc ? read_grpc_status(message) : 0;
     hang_read_response(exchange, message->status);
     if (exchange->is_latency_sample)
-        bulkhead_queue_took(exchange, exchange->took_us, now_us);
+        bulkhead_queue_record_latency(exchange, exchange->took_us, now_us);
     worker_metrics_upstream_duration(&exchange->worker->counts, &live->counts, live->name,
                                      exchange->took_us);
     if (exchange->is_response_evidence)
-        breaker_track_answered(exchange, message->status);
+        breaker_track_responded(exchange, message->status);
 }
 
 /* A gRPC call that fails before its first message has its status in the head. */
@@ -97,7 +97,8 @@ static void begin(struct exchange *exchange, const struct http_message *message,
 
     exchange->status = message->status;
     auth_pin_read_response(exchange, message);
-    if (exchange_is_relayed_out(exchange) && peer_relay_out_answered(exchange, message))
+    if (exchange_is_relayed_out(exchange) &&
+        peer_relay_out_read_response(exchange, message))
         return;
     exchange->is_unavailable = is_unavailable(exchange, message);
     retry_read_response(exchange);
@@ -116,7 +117,7 @@ static void begin(struct exchange *exchange, const struct http_message *message,
             return;
         }
     }
-    exchange->reason = exchange->told_reason;
+    exchange->reason = exchange->relay_reason;
     exchange->client_chunked = false;
     if (message->framing == HTTP_FRAMING_CHUNKED ||
         message->framing == HTTP_FRAMING_STREAM ||
@@ -129,8 +130,8 @@ static void begin(struct exchange *exchange, const struct http_message *message,
     if (filter_chain_has(exchange, FILTER_HOOKS_RESPONSE))
         filter_chain_response(exchange, message);
 
-    h1_write_init(&out, worker->head, CORE_HEAD_BYTES);
-    header_rewrite_answer(&out, exchange, message);
+    h1_write_init(&out, worker->head, WORKER_HEAD_BYTES);
+    header_rewrite_response(&out, exchange, message);
     if (out.failed) {
         attempt_end(exchange, OUTCOME_INVALID, false);
         exchange_fail(exchange, REASON_UPSTREAM_INVALID);
@@ -141,8 +142,8 @@ static void begin(struct exchange *exchange, const struct http_message *message,
         exchange->total_due_ms = exchange->grpc_due_ms;
     /* No retry is possible from here on. Unsent body bytes are still forwarded. */
     exchange->held_is_all = exchange->keep_held = false;
-    if (exchange->held.next == NULL)
-        body_buffer_drop(&exchange->held, &worker->blocks);
+    if (exchange->body_buffer.next == NULL)
+        body_buffer_drop(&exchange->body_buffer, &worker->blocks);
     worker_metrics_expect(exchange->route);
     relay_body(exchange, h1_write_slice(&out), rest);
     if (exchange->phase == PHASE_RELAY) {
@@ -212,7 +213,7 @@ void response_ended(struct exchange *exchange, enum upstream_end end)
         exchange_fail(exchange, REASON_UPSTREAM_RESET);
         return;
     }
-    enum body_stream_result result = body_stream_answer_end(exchange);
+    enum body_stream_result result = body_stream_response_end(exchange);
     if (result == BODY_STREAM_FAILED) {
         exchange_client_gone(exchange);
         downstream_close(downstream);
@@ -225,7 +226,7 @@ void response_ended(struct exchange *exchange, enum upstream_end end)
 static void on_trailers(struct upstream *upstream, struct slice lines)
 {
     struct exchange *exchange = upstream->user;
-    trailers_add(exchange, &exchange->answer_trailers,
+    trailers_add(exchange, &exchange->response_trailers,
                  lines); /* dropped if out of memory */
 }
 
@@ -269,7 +270,7 @@ static void on_connected(struct upstream *upstream, bool is_connected)
 }
 
 const struct upstream_events response_events = {.connected = on_connected,
-                                                .answered = on_response,
+                                                .responded = on_response,
                                                 .received = on_received,
                                                 .trailers = on_trailers,
                                                 .ended = on_ended,

@@ -118,7 +118,7 @@ void retry_read_response(struct exchange *exchange)
             retry_throttle_note_success(&worker->retry_throttle, key);
     } else if (exchange->retry.has_retried_status) {
         retry_throttle_note_failure(&worker->retry_throttle, key, exchange->client,
-                                    core_now_ms(worker));
+                                    worker_now_ms(worker));
     }
 }
 
@@ -133,7 +133,7 @@ static bool is_throttled(struct exchange *exchange, enum outcome outcome, uint64
         return false;
     const uint64_t key = throttle_key(exchange);
     return key != 0 && !retry_throttle_allow(&worker->retry_throttle, key, exchange->client,
-                                             core_now_ms(worker));
+                                             worker_now_ms(worker));
 }
 
 static bool is_connect_failure(enum outcome outcome)
@@ -159,7 +159,7 @@ static bool may_fail_over(const struct exchange *exchange)
  * for a TLS handshake each, and not for a connect timeout each. */
 static bool is_failover(const struct exchange *exchange, enum outcome outcome)
 {
-    const uint64_t now_ms = core_now_ms(exchange->worker);
+    const uint64_t now_ms = worker_now_ms(exchange->worker);
 
     if (!is_connect_failure(outcome) || !may_fail_over(exchange))
         return false;
@@ -245,9 +245,9 @@ static bool suspects_crash(struct exchange *exchange, enum outcome outcome)
 bool retry_later(struct exchange *exchange, enum outcome outcome, uint64_t least_ms)
 {
     const struct retry_plan *retry = &exchange->plan->retry;
-    const uint64_t now_ms = core_now_ms(exchange->worker);
+    const uint64_t now_ms = worker_now_ms(exchange->worker);
 
-    if (exchange->answer_started || !exchange->held_is_all || least_ms > WAIT_MAX_MS)
+    if (exchange->response_started || !exchange->held_is_all || least_ms > WAIT_MAX_MS)
         return false;
     const bool fails_over = is_failover(exchange, outcome);
     if (!fails_over &&
@@ -294,7 +294,7 @@ bool retry_resume(struct exchange *exchange)
         return true;
     exchange->retry.awaits_crash = false;
     if (!retry_was_crash(exchange->service, exchange->endpoint_index, exchange->attempt_ms,
-                         core_now_ms(exchange->worker))) {
+                         worker_now_ms(exchange->worker))) {
         count_result(exchange, RETRY_OVER_BUDGET);
         exchange_fail(exchange, REASON_UPSTREAM_RESET);
         return false;
@@ -305,7 +305,7 @@ bool retry_resume(struct exchange *exchange)
 
 bool retry_is_safe_resend(const struct upstream *upstream)
 {
-    return !upstream->has_answered &&
+    return !upstream->has_responded &&
            (!upstream->has_sent ||
             http_method_is_idempotent((enum http_method)upstream->method));
 }

@@ -25,7 +25,7 @@ static void add_request(struct headroom_usage *sum, const struct exchange *excha
     struct downstream *downstream = exchange->downstream;
     struct upstream *upstream = exchange->upstream;
 
-    sum->bytes += sizeof *exchange + block_chain_capacity(exchange->held.first);
+    sum->bytes += sizeof *exchange + block_chain_capacity(exchange->body_buffer.first);
     sum->bytes += downstream->type->held_bytes(downstream);
     if (downstream->type->protocol.size == 0)
         add_connection(sum, downstream->peer->conn);
@@ -79,7 +79,8 @@ bool service_headroom_refuses(struct exchange *exchange)
     const struct headroom_usage limits = headroom_node_limits(worker),
                                 busy = headroom_node_busy(worker);
 
-    if (exchange->serving->service_count < 2 || /* there is no other Service to protect */
+    if (exchange->worker_config->service_count <
+            2 || /* there is no other Service to protect */
         (!is_too_much(busy.sockets, busy.sockets, limits.sockets) &&
          !is_too_much(busy.bytes, busy.bytes, limits.bytes)))
         return false;

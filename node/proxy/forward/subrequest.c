@@ -94,7 +94,7 @@ static void finish(struct subrequest *subrequest, enum subrequest_result result)
 static void complete(struct subrequest *subrequest, bool is_reusable)
 {
     if (is_reusable) {
-        upstream_give(subrequest->upstream, true);
+        upstream_release(subrequest->upstream, true);
         subrequest->upstream = NULL;
     }
     end_attempt(subrequest,
@@ -116,14 +116,14 @@ static bool retry(struct subrequest *subrequest, enum outcome outcome, bool is_u
         !is_free && outcome != OUTCOME_TLS_FAILURE && !is_unprocessed &&
         !(outcome == OUTCOME_RESET && subrequest->retries == 0 &&
           retry_was_crash(subrequest->service, subrequest->endpoint_index,
-                          subrequest->began_us / 1000, core_now_ms(worker)));
+                          subrequest->began_us / 1000, worker_now_ms(worker)));
 
     if ((is_free ? 0 : subrequest->retries) >= plan->max ||
         !retry_plan_covers(plan, outcome, subrequest->is_repeatable, is_unprocessed) ||
         !has_other_endpoint(subrequest))
         return false;
     const uint64_t due_ms =
-        core_now_ms(worker) +
+        worker_now_ms(worker) +
         (is_free ? 0
                  : retry_backoff_ms(&worker->rng, subrequest->retries + 1u,
                                     plan->backoff_ms, plan->backoff_max_ms));
@@ -192,8 +192,9 @@ static void send_request(struct subrequest *subrequest)
 static uint64_t connect_due_ms(const struct subrequest *subrequest)
 {
     const struct target_service *target = subrequest->service->target;
-    const uint64_t now_ms = core_now_ms(subrequest->worker);
-    const uint64_t due_ms = core_after(subrequest->worker, target->connect_timeout_ms);
+    const uint64_t now_ms = worker_now_ms(subrequest->worker);
+    const uint64_t due_ms =
+        worker_deadline_after(subrequest->worker, target->connect_timeout_ms);
 
     if (subrequest->retry->max == 0 || !subrequest->retry->connect_failure ||
         subrequest->until_ms <= now_ms || !has_other_endpoint(subrequest))
@@ -223,10 +224,10 @@ static void wait_for_capacity(struct subrequest *subrequest)
         subrequest->is_at_endpoint = false;
         subrequest->tried_count--;
     }
-    if (subrequest->call.is_copy)
+    if (subrequest->connection_request.is_copy)
         finish(subrequest, SUBREQUEST_NOT_SENT);
     else
-        wake_at(subrequest, core_after(subrequest->worker, POLL_MS));
+        wake_at(subrequest, worker_deadline_after(subrequest->worker, POLL_MS));
 }
 
 static void fail_connect(struct subrequest *subrequest, bool is_tls_failure)
@@ -244,8 +245,8 @@ static void connect_fresh(struct subrequest *subrequest)
                                    : resolver_get(endpoint->resolver, NULL, &address);
 
     subrequest->was_reused = false;
-    if (resolved == RESOLVER_WAITS && core_now_ms(worker) < subrequest->resolve_due_ms) {
-        wake_at(subrequest, core_after(worker, POLL_MS));
+    if (resolved == RESOLVER_WAITS && worker_now_ms(worker) < subrequest->resolve_due_ms) {
+        wake_at(subrequest, worker_deadline_after(worker, POLL_MS));
         return;
     }
     if (resolved != RESOLVER_READY) {
@@ -254,7 +255,8 @@ static void connect_fresh(struct subrequest *subrequest)
     }
     const uint64_t denied_total = worker->io.denied_total;
     const uint64_t failed_total = worker->io.failed_total;
-    struct upstream *upstream = pool_connect(endpoint, &address, &subrequest->call);
+    struct upstream *upstream =
+        connection_pool_connect(endpoint, &address, &subrequest->connection_request);
     subrequest->lacks_socket = worker->io.denied_total != denied_total;
     if (upstream != NULL) {
         use(subrequest, upstream);
@@ -272,7 +274,7 @@ static void connect_fresh(struct subrequest *subrequest)
 /* Passes over endpoints that are at a limit, without counting them as tried. */
 static uint32_t enter_endpoint(struct subrequest *subrequest)
 {
-    const struct pool_call *request = &subrequest->call;
+    const struct connection_request *request = &subrequest->connection_request;
 
     for (uint32_t count = subrequest->tried_count; count < BALANCE_TRIED_MAX; count++) {
         const uint32_t index = pick_endpoint_for_subrequest(
@@ -294,7 +296,7 @@ static bool is_admitted(const struct subrequest *subrequest)
     const struct target_service *target = subrequest->service->target;
     const bool is_panic = health_slot_is_panic(target->health_state);
 
-    if (subrequest->call.is_copy)
+    if (subrequest->connection_request.is_copy)
         return health_slot_share(target->health_state) == HEALTH_STATE_ALL;
     return health_slot_share(target->health_state) > 0 &&
            !(is_panic && target->panic == PANIC_NONE);
@@ -318,7 +320,8 @@ static void begin_attempt(struct subrequest *subrequest)
     subrequest->endpoint_index = subrequest->tried[subrequest->tried_count++] = index;
     subrequest->is_at_endpoint = true;
     subrequest->resolve_due_ms = connect_due_ms(subrequest);
-    struct upstream *upstream = pool_take(endpoint_of(subrequest), &subrequest->call);
+    struct upstream *upstream =
+        connection_pool_take(endpoint_of(subrequest), &subrequest->connection_request);
     if (upstream == NULL) {
         connect_fresh(subrequest);
         return;
@@ -361,7 +364,7 @@ static void postpone(struct deadline *deadline, uint64_t by_ms)
 static void activate(struct subrequest *subrequest, uint64_t timeout_ms)
 {
     subrequest->is_active = true;
-    subrequest->until_ms = core_now_ms(subrequest->worker) + timeout_ms;
+    subrequest->until_ms = worker_now_ms(subrequest->worker) + timeout_ms;
     deadline_init(&subrequest->deadline, &subrequest->worker->loop, on_deadline);
     subrequest->deadline.postpone = postpone;
     subrequest->timeout_ms = timeout_ms;
@@ -377,7 +380,7 @@ void subrequest_start(struct subrequest *subrequest, uint64_t timeout_ms)
 void subrequest_start_later(struct subrequest *subrequest, uint64_t timeout_ms)
 {
     activate(subrequest, timeout_ms);
-    wake_at(subrequest, core_now_ms(subrequest->worker));
+    wake_at(subrequest, worker_now_ms(subrequest->worker));
 }
 
 /* ---- the response ---- */
@@ -465,7 +468,7 @@ static void on_drained(struct upstream *upstream, bool is_broken)
 }
 
 static const struct upstream_events events = {.connected = on_connected,
-                                              .answered = on_response,
+                                              .responded = on_response,
                                               .received = on_received,
                                               .trailers = on_trailers,
                                               .ended = on_ended,

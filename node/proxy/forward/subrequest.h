@@ -37,8 +37,8 @@ struct subrequest {
     const struct subrequest_type *type;
     struct worker *worker;
     struct worker_config_service *service;
-    const struct retry_plan *retry; /* the route's */
-    struct pool_call call;          /* its peer must outlive the subrequest */
+    const struct retry_plan *retry;               /* the route's */
+    struct connection_request connection_request; /* its peer must outlive the subrequest */
     struct affinity affinity;
     uint8_t method;     /* enum http_method */
     bool is_repeatable; /* `retry` covers the method */

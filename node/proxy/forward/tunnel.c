@@ -104,7 +104,7 @@ static void forward_eof(struct exchange *exchange)
 
     /* The long default is for connections that both sides keep open. */
     if ((exchange->upstream_ended || exchange->downstream->is_at_end) &&
-        !exchange->is_guest) {
+        !exchange->is_relayed_in) {
         exchange->idle_ms = exchange->plan->idle_ms;
         exchange_rearm(exchange);
     }
@@ -143,7 +143,7 @@ static void set_idle_limits(struct exchange *exchange)
 {
     const struct progress_plan *progress = &exchange->plan->progress;
 
-    if (!exchange->is_guest)
+    if (!exchange->is_relayed_in)
         exchange->idle_ms = progress->tunnel_idle_ms;
     tcp_socket_keep_alive(exchange->downstream->peer->conn->fd,
                           progress->tcp_keep_alive_ms);
@@ -157,7 +157,7 @@ void tunnel_begin(struct exchange *exchange, const struct http_message *message,
     struct downstream *downstream = exchange->downstream;
     struct h1_write out;
 
-    h1_write_init(&out, worker->head, CORE_HEAD_BYTES);
+    h1_write_init(&out, worker->head, WORKER_HEAD_BYTES);
     header_rewrite_switch(&out, exchange, message);
     if (out.failed) {
         attempt_fail(exchange, OUTCOME_INVALID);
@@ -167,7 +167,7 @@ void tunnel_begin(struct exchange *exchange, const struct http_message *message,
     set_idle_limits(exchange);
     exchange->status = message->status;
     exchange->reason = REASON_NONE;
-    exchange->answer_started = true;
+    exchange->response_started = true;
     exchange->body_done = false; /* client bytes are now tunnel data */
     exchange->held_is_all = false;
     exchange->total_due_ms = UINT64_MAX;
@@ -178,7 +178,7 @@ void tunnel_begin(struct exchange *exchange, const struct http_message *message,
     exchange_touch(exchange);
 
     uv_buf_t bufs[2] = {uv_buf_init(out.data, (unsigned)out.size), conn_buf(rest)};
-    exchange->answer_size += rest.size;
+    exchange->response_size += rest.size;
     switch (downstream_send_raw(downstream, bufs, rest.size > 0 ? 2 : 1)) {
     case CONN_FAILED:
         close_client(exchange);
@@ -199,7 +199,7 @@ void tunnel_begin_raw(struct exchange *exchange)
     exchange->phase = PHASE_TUNNEL;
     set_idle_limits(exchange);
     exchange->reason = REASON_NONE;
-    exchange->answer_started = true;
+    exchange->response_started = true;
     leave_budget(exchange);
     exchange_touch(exchange);
     exchange_rearm(exchange);
@@ -237,7 +237,7 @@ void tunnel_from_upstream(struct exchange *exchange, struct slice data)
     uv_buf_t buf = conn_buf(data);
 
     exchange_touch(exchange);
-    exchange->answer_size += data.size;
+    exchange->response_size += data.size;
     switch (downstream_send_raw(exchange->downstream, &buf, 1)) {
     case CONN_FAILED:
         close_client(exchange);

@@ -21,7 +21,7 @@ static bool is_forwarding(const struct exchange *exchange)
 
 bool upload_is_unfinished(const struct exchange *exchange)
 {
-    return !exchange->body_done || exchange->held.next != NULL ||
+    return !exchange->body_done || exchange->body_buffer.next != NULL ||
            (is_forwarding(exchange) && upstream_is_sending(exchange->upstream));
 }
 
@@ -67,7 +67,7 @@ static void discard(struct exchange *exchange)
     exchange_release_slots(exchange);
     exchange->body_discard = true;
     exchange->idle_ms = config->idle_ms;
-    exchange->total_due_ms = core_after(exchange->worker, config->linger_ms);
+    exchange->total_due_ms = worker_deadline_after(exchange->worker, config->linger_ms);
     exchange_touch(exchange);
     exchange_rearm(exchange);
     downstream_unblock(exchange->downstream);

@@ -57,7 +57,7 @@ void backpressure_run(struct backpressure *backpressure)
         struct backpressure_wait *wait =
             container_of(backpressure->waiting.next, struct backpressure_wait, link);
         backpressure_leave(backpressure, wait);
-        wait->go_on(wait);
+        wait->resume(wait);
     }
 }
 
@@ -79,7 +79,7 @@ static void on_tick(struct wheel_timer *timer, uint64_t now_ms)
     backpressure_leave(backpressure, wait);
     metric_add(backpressure->turns, 1);
     wait->has_turn = true;
-    wait->go_on(wait);
+    wait->resume(wait);
 }
 
 void backpressure_init(struct backpressure *backpressure, struct loop *loop,

@@ -23,10 +23,10 @@
 /* The low watermark: once the budget is used up, usage must fall to this. */
 #define BACKPRESSURE_LOW(limit) ((limit) - (limit) / 8)
 
-/* Embedded in a reader. Starts as zeros, except for `go_on`. */
+/* Embedded in a reader. Starts as zeros, except for `resume`. */
 struct backpressure_wait {
     struct list_link link;
-    void (*go_on)(struct backpressure_wait *wait); /* call backpressure_admits again */
+    void (*resume)(struct backpressure_wait *wait); /* call backpressure_admits again */
     bool has_turn;
 };
 

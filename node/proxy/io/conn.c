@@ -29,7 +29,7 @@ void conn_init(struct conn *conn, struct io_batch *io, const struct conn_events 
 {
     *conn = (struct conn){.io = io,
                           .events = events,
-                          .turn = {.go_on = resume_reading},
+                          .turn = {.resume = resume_reading},
                           .fd = -1,
                           .is_open = true};
 }
@@ -59,8 +59,8 @@ static bool poll_on(struct conn *conn)
     uint32_t due = (waits_to_read ? POLLER_READ : 0) | (waits_to_write ? POLLER_WRITE : 0);
 
     if ((due & ~(uint32_t)conn->polled) != 0) {
-        if (!poller_ask(&conn->io->poller, conn->fd, conn, due | EPOLLRDHUP,
-                        !conn->is_watched))
+        if (!poller_watch(&conn->io->poller, conn->fd, conn, due | EPOLLRDHUP,
+                          !conn->is_watched))
             return false;
         conn->is_watched = true;
     }
@@ -415,7 +415,7 @@ enum conn_result conn_send_raw(struct conn *conn, uv_buf_t *bufs, unsigned count
     size_t size = size_of(bufs, count), sent = 0;
     bool was_writing = conn_is_writing(conn);
     if (conn->may_put_off && !was_writing &&
-        io_batch_put_off(conn->io, conn, bufs, count, size)) {
+        io_batch_defer(conn->io, conn, bufs, count, size)) {
         conn->put_off_bytes = (uint16_t)size;
         return CONN_QUEUED;
     }
@@ -481,7 +481,7 @@ void conn_shutdown(struct conn *conn)
 
 /* The next read or write reports the cause of an error. If neither is pending, the error is
  * reported when reading resumes. */
-void conn_has_news(void *item, uint32_t events)
+void conn_on_events(void *item, uint32_t events)
 {
     struct conn *conn = item;
 
@@ -553,7 +553,7 @@ void conn_close(struct conn *conn)
     if (!conn->is_open)
         return;
     if (conn->tls != NULL && conn->fd >= 0)
-        conn_tls_goodbye(conn);
+        conn_tls_close(conn);
     end(conn);
 }
 

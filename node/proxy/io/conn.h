@@ -69,17 +69,17 @@ struct conn {
     bool is_open;
     bool is_connecting;
     bool is_reading;
-    bool is_bulk;     /* input may need buffering, so backpressure.h applies */
-    bool has_held;    /* backpressure has paused it; for checks of the body rate */
-    bool is_shut;     /* our side is closed for writing */
-    bool is_torn;     /* bytes were lost for lack of memory, so it is shut down */
-    bool is_ready;    /* it is in the batch or in the slow lane */
-    bool is_suspect;  /* set by its owner: it is read in the slow lane */
-    bool is_expired;  /* conn_expire */
-    bool is_corked;   /* the kernel holds sent data back, for 200 ms at most */
-    bool will_answer; /* set by its owner: the request is complete, a response follows */
-    bool may_put_off; /* within conn_send_whole */
-    bool is_unsent;   /* for `drained`: no byte of conn_send_whole's message was sent */
+    bool is_bulk;      /* input may need buffering, so backpressure.h applies */
+    bool has_held;     /* backpressure has paused it; for checks of the body rate */
+    bool is_shut;      /* our side is closed for writing */
+    bool is_torn;      /* bytes were lost for lack of memory, so it is shut down */
+    bool is_ready;     /* it is in the batch or in the slow lane */
+    bool is_suspect;   /* set by its owner: it is read in the slow lane */
+    bool is_expired;   /* conn_expire */
+    bool is_corked;    /* the kernel holds sent data back, for 200 ms at most */
+    bool will_respond; /* set by its owner: the request is complete, a response follows */
+    bool may_put_off;  /* within conn_send_whole */
+    bool is_unsent;    /* for `drained`: no byte of conn_send_whole's message was sent */
 };
 
 /* After this, the connection must be closed. */

@@ -444,7 +444,7 @@ void conn_tls_received(struct conn *conn, struct slice data, int error)
             decrypt(conn);
     }
     /* A client may hold back the rest of its request until it gets an ACK (Nagle). */
-    if (tls->has_corked && conn->is_open && !conn->will_answer)
+    if (tls->has_corked && conn->is_open && !conn->will_respond)
         conn_uncork(conn);
     tls->has_corked = false;
 }
@@ -533,7 +533,7 @@ void conn_tls_shutdown(struct conn *conn)
 }
 
 /* Best effort: closing does not wait. Nothing is sent to a peer that has already closed. */
-void conn_tls_goodbye(struct conn *conn)
+void conn_tls_close(struct conn *conn)
 {
     if (!conn->is_shut && !conn->tls->is_ended && !conn_is_writing(conn))
         conn_tls_shutdown(conn);

@@ -119,7 +119,7 @@ enum conn_result conn_tls_send(struct conn *conn, uv_buf_t *bufs, unsigned count
 void conn_tls_read(struct conn *conn);
 /* Sends or queues close_notify. */
 void conn_tls_shutdown(struct conn *conn);
-void conn_tls_goodbye(struct conn *conn);
+void conn_tls_close(struct conn *conn);
 void conn_tls_free(struct conn *conn);
 
 /* In conn.c: sends the data that the kernel holds back. */

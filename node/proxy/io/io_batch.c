@@ -104,13 +104,13 @@ static void on_check(uv_check_t *check)
     serve_all(io);
 }
 
-bool io_batch_go_on(struct io_batch *io)
+bool io_batch_poll(struct io_batch *io)
 {
     if (uv_backend_timeout(io->check.loop) == 0)
         return false;
     /* The polls of a lightly loaded worker would be empty, so most are skipped. */
     io->misses++;
-    if ((io->misses > MISSES && io->misses % MISSES != 0) || !poller_look(&io->poller))
+    if ((io->misses > MISSES && io->misses % MISSES != 0) || !poller_poll(&io->poller))
         return false;
     io->misses = 0;
     serve_all(io);
@@ -179,8 +179,8 @@ bool io_batch_lend(struct io_batch *io, struct slice bytes, struct conn_loan *lo
     return true;
 }
 
-bool io_batch_put_off(struct io_batch *io, struct conn *conn, const uv_buf_t *bufs,
-                      unsigned count, size_t size)
+bool io_batch_defer(struct io_batch *io, struct conn *conn, const uv_buf_t *bufs,
+                    unsigned count, size_t size)
 {
     if (!may_defer(io, size) || io->put_off_count == CONN_PUT_OFF ||
         size > OUT_BYTES - io->out_size)
@@ -221,7 +221,7 @@ void io_batch_deinit(struct io_batch *io)
 
 int io_batch_open(struct io_batch *io, uv_loop_t *loop)
 {
-    int rc = poller_open(&io->poller, loop, conn_has_news);
+    int rc = poller_open(&io->poller, loop, conn_on_events);
     if (rc != 0)
         return rc;
     uv_idle_init(loop, &io->awake);

@@ -52,7 +52,7 @@ struct io_batch {
     uv_idle_t awake; /* runs while the lane is not empty */
     struct list_link lane;
     unsigned lane_count;
-    unsigned misses;       /* empty polls of io_batch_go_on, in a row */
+    unsigned misses;       /* empty polls of io_batch_poll, in a row */
     unsigned others_count; /* served in this turn, outside the lane */
     uint64_t lane_total;   /* entries into the lane; the owner resets it */
     uint64_t socket_count; /* sockets that connections have open */
@@ -83,7 +83,7 @@ void io_batch_close(struct io_batch *io);
 /* From a prepare handle: serves connections that became ready meanwhile, with one system
  * call instead of the two of a loop turn. Returns false if none was ready, or if the loop
  * has other work. */
-bool io_batch_go_on(struct io_batch *io);
+bool io_batch_poll(struct io_batch *io);
 /* Starts a loan. Returns false if the bytes are not in the current batch, or are too few to
  * be worth it. */
 bool io_batch_lend(struct io_batch *io, struct slice bytes, struct conn_loan *loan);
@@ -109,12 +109,12 @@ void io_batch_ready(struct io_batch *io, struct conn *conn);
 void io_batch_end(struct io_batch *io, struct conn *conn);
 /* Defers a message of `size` bytes to the end of the batch. Returns false if it must be
  * sent now. */
-bool io_batch_put_off(struct io_batch *io, struct conn *conn, const uv_buf_t *bufs,
-                      unsigned count, size_t size);
+bool io_batch_defer(struct io_batch *io, struct conn *conn, const uv_buf_t *bufs,
+                    unsigned count, size_t size);
 
 /* In conn.c: a connection's next read, and the results that are passed to its owner. */
 struct transfer conn_next_read(struct conn *conn);
-void conn_has_news(void *item, uint32_t events);
+void conn_on_events(void *item, uint32_t events);
 void conn_has_ended(struct conn *conn);
 void conn_has_read(struct conn *conn, struct transfer read);
 void conn_has_written(struct conn *conn, const struct transfer *write);

@@ -7,7 +7,7 @@
 
 #define EVENTS_PER_POLL 1024
 
-bool poller_look(const struct poller *poller)
+bool poller_poll(const struct poller *poller)
 {
     struct epoll_event news[EVENTS_PER_POLL];
     const int count = epoll_wait(poller->fd, news, EVENTS_PER_POLL, 0);
@@ -21,10 +21,10 @@ static void on_readable(uv_poll_t *poll, int status, int events)
 {
     (void)status;
     (void)events;
-    poller_look(poll->data);
+    poller_poll(poll->data);
 }
 
-int poller_open(struct poller *poller, uv_loop_t *loop, poller_news_cb news)
+int poller_open(struct poller *poller, uv_loop_t *loop, poller_event_cb news)
 {
     *poller = (struct poller){.news = news, .fd = epoll_create1(EPOLL_CLOEXEC)};
     if (poller->fd < 0)
@@ -46,7 +46,7 @@ void poller_close(struct poller *poller)
     poller->fd = -1;
 }
 
-bool poller_ask(struct poller *poller, int fd, void *item, uint32_t events, bool is_new)
+bool poller_watch(struct poller *poller, int fd, void *item, uint32_t events, bool is_new)
 {
     struct epoll_event event = {.events = events | EPOLLET, .data.ptr = item};
 

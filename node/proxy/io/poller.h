@@ -19,23 +19,23 @@
 
 /* `events`: EPOLLIN and so on. A removed item may be reported until the current poll
  * ends. */
-typedef void (*poller_news_cb)(void *item, uint32_t events);
+typedef void (*poller_event_cb)(void *item, uint32_t events);
 
 struct poller {
     uv_poll_t poll;
-    poller_news_cb news;
+    poller_event_cb news;
     int fd; /* owned */
 };
 
 /* Keeps the loop alive. Returns 0 or a libuv error, after which there is nothing to
  * close. */
-int poller_open(struct poller *poller, uv_loop_t *loop, poller_news_cb news);
+int poller_open(struct poller *poller, uv_loop_t *loop, poller_event_cb news);
 void poller_close(struct poller *poller);
 /* Delivers pending events without waiting. Returns false if there were none. */
-bool poller_look(const struct poller *poller);
+bool poller_poll(const struct poller *poller);
 /* Sets the wanted events. A condition that already holds is reported too. `is_new`: the
  * descriptor is not in the set yet. */
-bool poller_ask(struct poller *poller, int fd, void *item, uint32_t events, bool is_new);
+bool poller_watch(struct poller *poller, int fd, void *item, uint32_t events, bool is_new);
 /* Call it before close(2): a child between fork and exec would keep the socket in the
  * set. */
 void poller_remove(struct poller *poller, int fd);

@@ -21,13 +21,13 @@ void bulkhead_state_settle(struct worker *worker, struct bulkhead_state *state)
     struct bulkhead *bulkhead = &state->bulkhead;
 
     if (bulkhead->queued == 0)
-        list_remove(&state->in_lined);
-    else if (!list_is_linked(&state->in_lined))
-        list_append(&worker->queues.bulkheads, &state->in_lined);
+        list_remove(&state->in_queued);
+    else if (!list_is_linked(&state->in_queued))
+        list_append(&worker->queues.bulkheads, &state->in_queued);
     if (!bulkhead->has_news)
         return;
     bulkhead->has_news = false;
-    shared_zone_call(&worker->shared_counters->shared_zone, &worker->waker);
+    shared_zone_wake(&worker->shared_counters->shared_zone, &worker->waker);
 }
 
 void bulkhead_state_deinit(struct worker *worker, struct bulkhead_state *state)

@@ -36,7 +36,7 @@ struct bulkhead_state_node {
     atomic_bool is_evicting; /* a worker is shortening the queue */
     /* Services only. */
     _Atomic uint32_t held[POLICY_TIERS]; /* slots by importance, under an adaptive limit */
-    _Atomic uint32_t guests;             /* requests that other gateways relay here */
+    _Atomic uint32_t relayed_in_count;   /* requests that other gateways relay here */
     struct concurrency_node concurrency;
     struct retry_budget_node retries;
 };
@@ -45,7 +45,7 @@ struct bulkhead_state {
     struct bulkhead bulkhead;
     struct bulkhead_state_node *node; /* shares */
     struct list_link waiting;         /* struct exchange, by rank and then by arrival */
-    struct list_link in_lined;        /* linked while requests wait */
+    struct list_link in_queued;       /* linked while requests wait */
     uint32_t held[POLICY_TIERS];      /* this worker's part of node->held */
 };
 

@@ -27,8 +27,8 @@ static bool address_of(struct slice host, uint16_t port, struct address *ret)
     return address_is_numeric(whole) && address_parse(whole, ret, &err) == GW_OK;
 }
 
-struct endpoint *pool_endpoint_ref(struct worker *worker, struct slice key,
-                                   struct slice host, uint16_t port)
+struct endpoint *connection_pool_endpoint_ref(struct worker *worker, struct slice key,
+                                              struct slice host, uint16_t port)
 {
     struct endpoint *endpoint = table_get(&worker->pool.endpoints, key);
     if (endpoint != NULL) {
@@ -71,15 +71,15 @@ fail:
     return NULL;
 }
 
-void pool_endpoint_renew(struct endpoint *endpoint)
+void connection_pool_endpoint_renew(struct endpoint *endpoint)
 {
     endpoint->generation++;
     upstream_conn_close_idle(endpoint, UINT64_MAX);
     upstream_h2_leave_all(endpoint);
 }
 
-bool pool_endpoint_secure(struct endpoint *endpoint, struct tls_upstream *tls,
-                          struct slice server_name)
+bool connection_pool_endpoint_secure(struct endpoint *endpoint, struct tls_upstream *tls,
+                                     struct slice server_name)
 {
     const uint64_t key =
         tls == NULL ? 0 : hash_stable_seeded(server_name, tls_upstream_key(tls)) | 1;
@@ -90,7 +90,7 @@ bool pool_endpoint_secure(struct endpoint *endpoint, struct tls_upstream *tls,
             return false;
         free((void *)(uintptr_t)endpoint->server_name.data);
         endpoint->server_name = slice_of(name, server_name.size);
-        pool_endpoint_renew(endpoint);
+        connection_pool_endpoint_renew(endpoint);
         SSL_SESSION_free(endpoint->session); /* it was verified by other rules */
         endpoint->session = NULL;
         endpoint->tls_key = key;
@@ -101,28 +101,30 @@ bool pool_endpoint_secure(struct endpoint *endpoint, struct tls_upstream *tls,
     return true;
 }
 
-void pool_endpoint_speak(struct endpoint *endpoint, uint8_t protocol, uint8_t introduces)
+void connection_pool_set_protocol(struct endpoint *endpoint, uint8_t protocol,
+                                  uint8_t proxy_protocol_version)
 {
-    if (protocol != endpoint->protocol || introduces != endpoint->introduces) {
+    if (protocol != endpoint->protocol ||
+        proxy_protocol_version != endpoint->proxy_protocol_version) {
         upstream_conn_close_idle(endpoint, UINT64_MAX);
         upstream_h2_leave_all(endpoint);
     }
     endpoint->protocol = protocol;
-    endpoint->introduces = introduces;
+    endpoint->proxy_protocol_version = proxy_protocol_version;
 }
 
-void pool_endpoint_unref(struct endpoint *endpoint)
+void connection_pool_endpoint_unref(struct endpoint *endpoint)
 {
     if (endpoint == NULL || --endpoint->refs > 0)
         return;
     reconnect_stop(endpoint);
     upstream_conn_close_idle(endpoint, UINT64_MAX);
     upstream_h2_leave_all(endpoint);
-    endpoint->unused_since_ms = core_now_ms(endpoint->worker);
+    endpoint->unused_since_ms = worker_now_ms(endpoint->worker);
     list_append(&endpoint->worker->pool.unused, &endpoint->in_unused);
 }
 
-struct service_live *pool_service_ref(struct worker *worker, struct slice name)
+struct service_live *connection_pool_service_ref(struct worker *worker, struct slice name)
 {
     struct service_live *service = table_get(&worker->pool.services, name);
     if (service != NULL) {
@@ -146,35 +148,36 @@ struct service_live *pool_service_ref(struct worker *worker, struct slice name)
                         sizeof *service->partial_hangs);
     const bool has_bulkhead =
         service->latencies != NULL && service->partial_hangs != NULL &&
-        bulkhead_state_init(worker, &service->gate, 's', service->name);
+        bulkhead_state_init(worker, &service->bulkhead, 's', service->name);
     if (!has_bulkhead || !table_put(&worker->pool.services, service->name, service)) {
         if (has_bulkhead)
-            bulkhead_state_deinit(worker, &service->gate);
+            bulkhead_state_deinit(worker, &service->bulkhead);
         shared_zone_unref(&worker->shared_counters->shared_zone, service->latencies);
         shared_zone_unref(&worker->shared_counters->shared_zone, service->partial_hangs);
         free(copy);
         free(service);
         return NULL;
     }
-    retry_budget_init(&service->budget, &service->gate.node->retries);
+    retry_budget_init(&service->budget, &service->bulkhead.node->retries);
     return service;
 }
 
-void pool_service_unref(struct worker *worker, struct service_live *service)
+void connection_pool_service_unref(struct worker *worker, struct service_live *service)
 {
     if (service == NULL || --service->refs > 0)
         return;
-    service->unused_since_ms = core_now_ms(worker);
+    service->unused_since_ms = worker_now_ms(worker);
     list_append(&worker->pool.unused_services, &service->in_unused);
 }
 
 /* ---- connections ---- */
 
-static bool may_share(const struct endpoint *endpoint, const struct pool_call *request)
+static bool may_share(const struct endpoint *endpoint,
+                      const struct connection_request *request)
 {
     return !request->is_raw &&
-           (endpoint->protocol == SERVICE_H2 ||
-            (endpoint->protocol == SERVICE_AUTO && !pool_call_needs_http1(request)));
+           (endpoint->protocol == SERVICE_H2 || (endpoint->protocol == SERVICE_AUTO &&
+                                                 !connection_request_needs_http1(request)));
 }
 
 static struct upstream *take_pinned(struct upstream_conn *upstream_conn)
@@ -183,13 +186,14 @@ static struct upstream *take_pinned(struct upstream_conn *upstream_conn)
         upstream_conn_take(upstream_conn);
         return &upstream_conn->upstream;
     }
-    struct upstream_h2_stream *stream = upstream_h2_call(upstream_conn->h2);
+    struct upstream_h2_stream *stream = upstream_h2_open_stream(upstream_conn->h2);
     return stream == NULL ? NULL : &stream->upstream;
 }
 
-struct upstream *pool_take(struct endpoint *endpoint, const struct pool_call *request)
+struct upstream *connection_pool_take(struct endpoint *endpoint,
+                                      const struct connection_request *request)
 {
-    struct peer *peer = request->is_copy ? NULL : request->peer;
+    struct client_info *peer = request->is_copy ? NULL : request->peer;
     const bool allows_http2 = may_share(endpoint, request);
     struct upstream_conn *pinned = pin_find(endpoint, request, allows_http2);
     if (pinned != NULL)
@@ -210,8 +214,8 @@ struct upstream *pool_take(struct endpoint *endpoint, const struct pool_call *re
  * if the limit is still reached. */
 static bool free_connection_slot(struct endpoint *endpoint)
 {
-    while ((endpoint->introduces != 0 ? endpoint->idle_count : endpoint->pinned_count) >
-               0 &&
+    while ((endpoint->proxy_protocol_version != 0 ? endpoint->idle_count
+                                                  : endpoint->pinned_count) > 0 &&
            !endpoint_limit_is_free(endpoint))
         upstream_conn_close_oldest(endpoint);
     if (endpoint_limit_is_free(endpoint))
@@ -222,20 +226,21 @@ static bool free_connection_slot(struct endpoint *endpoint)
     return idle != NULL;
 }
 
-struct upstream *pool_connect(struct endpoint *endpoint, const struct address *address,
-                              const struct pool_call *request)
+struct upstream *connection_pool_connect(struct endpoint *endpoint,
+                                         const struct address *address,
+                                         const struct connection_request *request)
 {
-    struct peer *peer = request->is_copy ? NULL : request->peer;
+    struct client_info *peer = request->is_copy ? NULL : request->peer;
     /* Another request may have started a connection during this one's DNS lookup. */
     if (may_share(endpoint, request) && !request->has_connection_auth &&
-        upstream_h2_has_room(endpoint, peer))
+        upstream_h2_has_capacity(endpoint, peer))
         return upstream_h2_take(endpoint, peer);
     if (!free_connection_slot(endpoint) && request->has_connection_auth)
         return NULL;
     struct upstream_conn *upstream_conn = upstream_conn_connect(endpoint, address, request);
     if (upstream_conn == NULL || upstream_conn->h2 == NULL)
         return upstream_conn == NULL ? NULL : &upstream_conn->upstream;
-    struct upstream_h2_stream *stream = upstream_h2_call(upstream_conn->h2);
+    struct upstream_h2_stream *stream = upstream_h2_open_stream(upstream_conn->h2);
     if (stream == NULL)
         upstream_conn_close(upstream_conn);
     else if (upstream_conn->pin.is_set && upstream_conn->peer != NULL)
@@ -265,36 +270,36 @@ static void service_free(struct worker *worker, struct service_live *service)
     list_remove(&service->in_unused);
     table_remove(&worker->pool.services, service->name);
     retry_budget_deinit(&service->budget);
-    bulkhead_state_deinit(worker, &service->gate);
+    bulkhead_state_deinit(worker, &service->bulkhead);
     shared_zone_unref(&worker->shared_counters->shared_zone, service->latencies);
     shared_zone_unref(&worker->shared_counters->shared_zone, service->partial_hangs);
     free((void *)(uintptr_t)service->name.data);
     free(service);
 }
 
-uint32_t pool_idle_ms(const struct endpoint *endpoint, uint32_t most_ms)
+uint32_t connection_pool_idle_ms(const struct endpoint *endpoint, uint32_t most_ms)
 {
     const uint32_t own_ms = endpoint->idle_ms;
 
     return most_ms == 0 || (own_ms > 0 && own_ms < most_ms) ? own_ms : most_ms;
 }
 
-void pool_close_rested(struct worker *worker, uint32_t most_ms)
+void connection_pool_close_expired(struct worker *worker, uint32_t most_ms)
 {
-    uint64_t now_ms = core_now_ms(worker);
+    uint64_t now_ms = worker_now_ms(worker);
     list_each (&worker->pool.with_idle, link) {
         struct endpoint *endpoint = container_of(link, struct endpoint, in_idle);
-        const uint32_t idle_ms = pool_idle_ms(endpoint, most_ms);
+        const uint32_t idle_ms = connection_pool_idle_ms(endpoint, most_ms);
         if (idle_ms > 0 && now_ms >= idle_ms)
             upstream_conn_close_idle(endpoint, now_ms - idle_ms);
     }
     upstream_h2_sweep(worker, most_ms);
 }
 
-void pool_sweep(struct worker *worker)
+void connection_pool_sweep(struct worker *worker)
 {
-    uint64_t now_ms = core_now_ms(worker);
-    pool_close_rested(worker, 0);
+    uint64_t now_ms = worker_now_ms(worker);
+    connection_pool_close_expired(worker, 0);
     list_each (&worker->pool.unused, link) {
         struct endpoint *endpoint = container_of(link, struct endpoint, in_unused);
         if (now_ms - endpoint->unused_since_ms < UNUSED_MS)
@@ -310,7 +315,7 @@ void pool_sweep(struct worker *worker)
     }
 }
 
-void pool_close_idle(struct worker *worker)
+void connection_pool_close_idle(struct worker *worker)
 {
     size_t position = 0;
     struct table_slot *slot;
@@ -325,7 +330,7 @@ void pool_close_idle(struct worker *worker)
     }
 }
 
-void pool_deinit(struct worker *worker)
+void connection_pool_deinit(struct worker *worker)
 {
     size_t position = 0;
     struct table_slot *slot;

@@ -18,7 +18,7 @@
 #include "node/proxy/upstream/reconnect.h"
 #include "node/proxy/worker/worker_internal.h"
 
-struct peer;
+struct client_info;
 struct resolver;
 struct upstream;
 
@@ -48,7 +48,8 @@ struct endpoint {
     bool is_common;             /* connections are counted there too */
     /* From the newest config; 0: none. */
     uint32_t idle_ms, request_limit, connection_limit, h2_stream_window;
-    uint8_t introduces; /* enum proxy_header_versions: the PROXY header to send */
+    uint8_t
+        proxy_protocol_version; /* enum proxy_header_versions: the PROXY header to send */
     struct list_link in_idle, in_unused;
     uint64_t unused_since_ms;
     /* See endpoint_drain.h. */
@@ -63,7 +64,7 @@ struct service_live {
     unsigned refs;
     struct retry_budget_state budget;
     uint32_t hedge_budget; /* see hedge_budget.h */
-    struct bulkhead_state gate;
+    struct bulkhead_state bulkhead;
     struct spill spill;
     struct latency_table *latencies;          /* shares the one of the node */
     struct partial_hang_table *partial_hangs; /* the same */
@@ -74,31 +75,32 @@ struct service_live {
 };
 
 /* NULL: out of memory. Adds a reference. */
-struct endpoint *pool_endpoint_ref(struct worker *worker, struct slice key,
-                                   struct slice host, uint16_t port);
+struct endpoint *connection_pool_endpoint_ref(struct worker *worker, struct slice key,
+                                              struct slice host, uint16_t port);
 /* Sets TLS for new connections. Connections and sessions with other settings or for another
  * name are not reused. Returns false when out of memory. */
-bool pool_endpoint_secure(struct endpoint *endpoint, struct tls_upstream *tls,
-                          struct slice server_name);
+bool connection_pool_endpoint_secure(struct endpoint *endpoint, struct tls_upstream *tls,
+                                     struct slice server_name);
 /* Closes idle connections, and the others once their requests have ended. */
-void pool_endpoint_renew(struct endpoint *endpoint);
+void connection_pool_endpoint_renew(struct endpoint *endpoint);
 /* Sets the protocol and the PROXY header version. After a change, existing connections only
  * finish their requests. */
-void pool_endpoint_speak(struct endpoint *endpoint, uint8_t protocol, uint8_t introduces);
-void pool_endpoint_unref(struct endpoint *endpoint);
-struct service_live *pool_service_ref(struct worker *worker, struct slice name);
-void pool_service_unref(struct worker *worker, struct service_live *service);
+void connection_pool_set_protocol(struct endpoint *endpoint, uint8_t protocol,
+                                  uint8_t proxy_protocol_version);
+void connection_pool_endpoint_unref(struct endpoint *endpoint);
+struct service_live *connection_pool_service_ref(struct worker *worker, struct slice name);
+void connection_pool_service_unref(struct worker *worker, struct service_live *service);
 
 /* What a request needs of a connection. A connection that began with a PROXY protocol
  * header serves only that client's connection and ends with it. Otherwise the upstream
  * would attribute another client's requests to the first. */
 
-struct pool_call {
-    struct peer *peer; /* the client */
-    bool is_copy;      /* no client waits for it; a per-client connection is not reused */
-    bool is_raw;       /* raw TCP, whatever the endpoint's protocol */
-    bool is_upgrade;   /* HTTP/1.1, where the endpoint has the choice */
-    bool is_grpc;      /* needs HTTP/2, where the endpoint has the choice */
+struct connection_request {
+    struct client_info *peer; /* the client */
+    bool is_copy;    /* no client waits for it; a per-client connection is not reused */
+    bool is_raw;     /* raw TCP, whatever the endpoint's protocol */
+    bool is_upgrade; /* HTTP/1.1, where the endpoint has the choice */
+    bool is_grpc;    /* needs HTTP/2, where the endpoint has the choice */
     bool has_connection_auth; /* its credentials pin the connection, see pin.h */
     /* Hash of the client address that a trusted proxy reported; 0: the peer is the client.
      */
@@ -106,26 +108,28 @@ struct pool_call {
 };
 /* Whether the request needs HTTP/1.1 where the endpoint has the choice. Servers refuse NTLM
  * and Negotiate over HTTP/2. */
-static inline bool pool_call_needs_http1(const struct pool_call *request)
+static inline bool connection_request_needs_http1(const struct connection_request *request)
 {
     return request->is_upgrade || (request->has_connection_auth && !request->is_grpc);
 }
 /* Returns an upstream on an existing connection, which may still be connecting, or NULL. */
-struct upstream *pool_take(struct endpoint *endpoint, const struct pool_call *request);
+struct upstream *connection_pool_take(struct endpoint *endpoint,
+                                      const struct connection_request *request);
 /* Opens a new connection. Returns NULL if that fails at once. */
-struct upstream *pool_connect(struct endpoint *endpoint, const struct address *address,
-                              const struct pool_call *request);
+struct upstream *connection_pool_connect(struct endpoint *endpoint,
+                                         const struct address *address,
+                                         const struct connection_request *request);
 
 /* How long the endpoint's connections may be idle: `pool.idle`, but at most `most_ms`. For
  * all three values, 0 means no limit. */
-uint32_t pool_idle_ms(const struct endpoint *endpoint, uint32_t most_ms);
+uint32_t connection_pool_idle_ms(const struct endpoint *endpoint, uint32_t most_ms);
 /* Closes those that have been idle for longer than that. */
-void pool_close_rested(struct worker *worker, uint32_t most_ms);
+void connection_pool_close_expired(struct worker *worker, uint32_t most_ms);
 /* Closes connections that were idle too long, and frees unused endpoints and services. */
-void pool_sweep(struct worker *worker);
+void connection_pool_sweep(struct worker *worker);
 /* At the end of the worker: closes all idle connections. */
-void pool_close_idle(struct worker *worker);
+void connection_pool_close_idle(struct worker *worker);
 /* After all handles are gone. */
-void pool_deinit(struct worker *worker);
+void connection_pool_deinit(struct worker *worker);
 
 #endif

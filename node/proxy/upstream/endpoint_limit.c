@@ -24,7 +24,8 @@ static void count_connections(struct endpoint *endpoint, bool is_common)
     }
 }
 
-void endpoint_limit_limit(struct endpoint *endpoint, uint32_t calls, uint32_t connections)
+void endpoint_limit_configure(struct endpoint *endpoint, uint32_t calls,
+                              uint32_t connections)
 {
     struct worker *worker = endpoint->worker;
     const bool limits_requests = calls > 0;
@@ -61,7 +62,7 @@ static bool needs_first_h2(const struct endpoint *endpoint)
 void endpoint_limit_chose_h2(struct endpoint *endpoint)
 {
     if (endpoint->is_common && !atomic_exchange(&endpoint->node->chose_h2, true))
-        shared_zone_call(&endpoint->worker->shared_counters->shared_zone, NULL);
+        shared_zone_wake(&endpoint->worker->shared_counters->shared_zone, NULL);
 }
 
 /* Whether a connection may be opened after `closed` others have been closed. */
@@ -82,11 +83,12 @@ bool endpoint_limit_is_free(const struct endpoint *endpoint)
     return is_free(endpoint, 0);
 }
 
-bool endpoint_limit_has_room(const struct endpoint *endpoint)
+bool endpoint_limit_has_capacity(const struct endpoint *endpoint)
 {
     /* Idle connections that are reserved for another client may be closed. */
-    return is_free(endpoint, endpoint->introduces != 0 ? endpoint->idle_count
-                                                       : endpoint->pinned_count) ||
+    return is_free(endpoint, endpoint->proxy_protocol_version != 0
+                                 ? endpoint->idle_count
+                                 : endpoint->pinned_count) ||
            upstream_h2_find_idle(endpoint) != NULL;
 }
 
@@ -103,23 +105,23 @@ bool endpoint_limit_take(struct upstream_conn *upstream_conn)
             !atomic_compare_exchange_weak(&endpoint->node->connections, &now, now + 1));
     }
     endpoint->placed_count++;
-    upstream_conn->has_place = true;
+    upstream_conn->has_slot = true;
     return true;
 }
 
-void endpoint_limit_give(struct upstream_conn *upstream_conn)
+void endpoint_limit_release(struct upstream_conn *upstream_conn)
 {
     struct endpoint *endpoint = upstream_conn->upstream.endpoint;
 
-    if (!upstream_conn->has_place)
+    if (!upstream_conn->has_slot)
         return;
-    upstream_conn->has_place = false;
+    upstream_conn->has_slot = false;
     endpoint->placed_count--;
     if (!endpoint->is_common)
         return;
     atomic_fetch_sub(&endpoint->node->connections, 1);
-    if (atomic_load(&endpoint->worker->shared_counters->placeless) > 0)
-        shared_zone_call(&endpoint->worker->shared_counters->shared_zone, NULL);
+    if (atomic_load(&endpoint->worker->shared_counters->connection_waiters) > 0)
+        shared_zone_wake(&endpoint->worker->shared_counters->shared_zone, NULL);
 }
 
 void endpoint_limit_idle(struct endpoint *endpoint, int change)
@@ -131,7 +133,7 @@ void endpoint_limit_idle(struct endpoint *endpoint, int change)
 bool endpoint_limit_is_wanted(const struct endpoint *endpoint)
 {
     return endpoint->is_common &&
-           atomic_load(&endpoint->worker->shared_counters->placeless) > 0 &&
+           atomic_load(&endpoint->worker->shared_counters->connection_waiters) > 0 &&
            atomic_load(&endpoint->node->connections) >= endpoint->connection_limit;
 }
 

@@ -22,19 +22,20 @@ struct endpoint_node {
 };
 
 /* Sets the limits from the newest configuration; 0: no limit. */
-void endpoint_limit_limit(struct endpoint *endpoint, uint32_t calls, uint32_t connections);
+void endpoint_limit_configure(struct endpoint *endpoint, uint32_t calls,
+                              uint32_t connections);
 void endpoint_limit_deinit(struct endpoint *endpoint);
 
 /* Whether one more connection may be opened. */
 bool endpoint_limit_is_free(const struct endpoint *endpoint);
 /* The same, if one of this worker's idle connections may be closed for it. */
-bool endpoint_limit_has_room(const struct endpoint *endpoint);
+bool endpoint_limit_has_capacity(const struct endpoint *endpoint);
 /* Counts a new connection. Returns false at the limit. */
 bool endpoint_limit_take(struct upstream_conn *upstream_conn);
 /* ALPN chose HTTP/2 for a connection to the endpoint. */
 void endpoint_limit_chose_h2(struct endpoint *endpoint);
 /* Uncounts a closed connection, if it was counted. */
-void endpoint_limit_give(struct upstream_conn *upstream_conn);
+void endpoint_limit_release(struct upstream_conn *upstream_conn);
 /* Records a change in the number of idle connections. */
 void endpoint_limit_idle(struct endpoint *endpoint, int change);
 /* Whether another worker waits for a connection slot. If so, no connection is kept idle. */

@@ -8,7 +8,7 @@
 #include "node/proxy/upstream/upstream_h2.h"
 #include "node/proxy/upstream/worker_config.h"
 
-void pin_set(struct upstream_conn *upstream_conn, const struct pool_call *request)
+void pin_set(struct upstream_conn *upstream_conn, const struct connection_request *request)
 {
     if (upstream_conn->pin.is_set)
         return;
@@ -24,7 +24,7 @@ static bool is_idle(const struct upstream_conn *upstream_conn)
 {
     return upstream_conn->h2 == NULL
                ? list_is_linked(&upstream_conn->idle)
-               : upstream_conn->h2->call_count == 0 && !upstream_conn->h2->is_leaving;
+               : upstream_conn->h2->stream_count == 0 && !upstream_conn->h2->is_leaving;
 }
 
 void pin_keep(struct upstream_conn *upstream_conn)
@@ -54,7 +54,7 @@ static bool is_preferred(const struct upstream_conn *upstream_conn,
 }
 
 struct upstream_conn *pin_find(const struct endpoint *endpoint,
-                               const struct pool_call *request, bool allows_http2)
+                               const struct connection_request *request, bool allows_http2)
 {
     struct upstream_conn *found = NULL;
 
@@ -88,7 +88,7 @@ static uint32_t index_of(const struct worker_config_service *service,
 }
 
 uint32_t pin_find_endpoint(const struct worker_config_service *service,
-                           const struct pool_call *request)
+                           const struct connection_request *request)
 {
     uint32_t found = BALANCE_NONE;
 

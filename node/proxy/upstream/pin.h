@@ -15,27 +15,27 @@
 
 struct endpoint;
 struct upstream_conn;
-struct pool_call;
+struct connection_request;
 struct worker_config_service;
 struct upstream;
 
 struct pin {
-    uint64_t client; /* see pool_call.client */
+    uint64_t client; /* see connection_request.client */
     bool is_set;
     bool is_challenged; /* the last response was 401, so the login is not complete */
 };
 
 /* Pins the connection to the request's client. A mirrored request has no client, so its
  * connection closes after the response. */
-void pin_set(struct upstream_conn *upstream_conn, const struct pool_call *request);
+void pin_set(struct upstream_conn *upstream_conn, const struct connection_request *request);
 /* Enforces PIN_IDLE_MAX for the client of this pinned connection. */
 void pin_keep(struct upstream_conn *upstream_conn);
 /* The client's pinned connection that can take the request now; NULL: there is none. */
 struct upstream_conn *pin_find(const struct endpoint *endpoint,
-                               const struct pool_call *request, bool allows_http2);
+                               const struct connection_request *request, bool allows_http2);
 /* The index of the service's endpoint at which the request's client has a pinned
  * connection, idle or busy; BALANCE_NONE: there is none. */
 uint32_t pin_find_endpoint(const struct worker_config_service *service,
-                           const struct pool_call *request);
+                           const struct connection_request *request);
 
 #endif

@@ -37,7 +37,7 @@ static void finish(struct reconnect *reconnect)
 static void schedule(struct endpoint *endpoint)
 {
     struct reconnect *reconnect = &endpoint->reconnect;
-    const uint64_t now_ms = core_now_ms(endpoint->worker);
+    const uint64_t now_ms = worker_now_ms(endpoint->worker);
 
     if (!reconnect->is_active)
         reconnect->active_ms = now_ms;
@@ -51,7 +51,7 @@ static void schedule(struct endpoint *endpoint)
 /* Returns true if the suspicion is new. */
 static bool suspect(struct endpoint *endpoint)
 {
-    if (!suspicion_refused(endpoint->live.suspicion, core_now_ms(endpoint->worker),
+    if (!suspicion_refused(endpoint->live.suspicion, worker_now_ms(endpoint->worker),
                            wait_ms(endpoint) + 2 * SLOW_INTERVAL_MS))
         return false;
     log_event(LOG_INFO, "proxy", "connect failed: other endpoints are preferred",
@@ -96,21 +96,22 @@ static const struct upstream_events events = {.connected = on_connected, .ended 
 
 static void connect_once(struct endpoint *endpoint)
 {
-    static const struct pool_call request = {.is_copy = true};
+    static const struct connection_request request = {.is_copy = true};
     struct reconnect *reconnect = &endpoint->reconnect;
     struct worker *worker = endpoint->worker;
     struct address address = endpoint->address;
     const uint64_t denied_total = worker->io.denied_total;
 
-    reconnect->started_ms = core_now_ms(worker);
+    reconnect->started_ms = worker_now_ms(worker);
     schedule(endpoint);
     const enum resolver_result resolved =
         endpoint->resolver == NULL ? RESOLVER_READY
                                    : resolver_get(endpoint->resolver, NULL, &address);
     if (resolved == RESOLVER_WAITS || !endpoint_limit_is_free(endpoint))
         return;
-    struct upstream *upstream =
-        resolved == RESOLVER_READY ? pool_connect(endpoint, &address, &request) : NULL;
+    struct upstream *upstream = resolved == RESOLVER_READY
+                                    ? connection_pool_connect(endpoint, &address, &request)
+                                    : NULL;
     if (upstream == NULL) {
         if (worker->io.denied_total == denied_total) /* else the node's own limit */
             fail(endpoint);
@@ -121,7 +122,8 @@ static void connect_once(struct endpoint *endpoint)
     if (upstream->is_connected)
         succeed(endpoint);
     else
-        deadline_set(&reconnect->deadline, core_after(worker, wait_ms(endpoint)));
+        deadline_set(&reconnect->deadline,
+                     worker_deadline_after(worker, wait_ms(endpoint)));
 }
 
 static void on_due(struct deadline *deadline, uint64_t now_ms)
@@ -176,6 +178,6 @@ void reconnect_check(struct endpoint *endpoint)
     const struct reconnect *reconnect = &endpoint->reconnect;
 
     if (may_connect(endpoint) && !reconnect->is_active &&
-        core_now_ms(endpoint->worker) >= reconnect->started_ms + INTERVAL_MS)
+        worker_now_ms(endpoint->worker) >= reconnect->started_ms + INTERVAL_MS)
         connect_once(endpoint);
 }

@@ -47,7 +47,7 @@ struct resolver {
 
 static bool has_failed(const struct resolver *resolver, unsigned index)
 {
-    return resolver->addresses[index].failed_until_ms > core_now_ms(resolver->worker);
+    return resolver->addresses[index].failed_until_ms > worker_now_ms(resolver->worker);
 }
 
 static bool has_addresses(const struct resolver *resolver)
@@ -108,7 +108,7 @@ static void replace_addresses(struct resolver *resolver, const struct address *a
     }
     /* A busy keep-alive connection would otherwise stay at a removed address for ever. */
     if (kept < resolver->count)
-        pool_endpoint_renew(resolver->endpoint);
+        connection_pool_endpoint_renew(resolver->endpoint);
     for (size_t i = 0; i < count; i++)
         resolver->addresses[i] = (struct known_address){addresses[i], failed_until_ms[i]};
     resolver->count = (unsigned)count;
@@ -121,7 +121,7 @@ static void end_lookup(struct resolver *resolver, uint64_t valid_ms)
     if (has_addresses(resolver) && valid_ms < REFRESH_MIN_MS)
         valid_ms = REFRESH_MIN_MS;
     resolver->is_running = false;
-    resolver->fresh_until_ms = core_now_ms(resolver->worker) + valid_ms;
+    resolver->fresh_until_ms = worker_now_ms(resolver->worker) + valid_ms;
     if (!resolver->is_cancelled)
         loop_start_timer(&resolver->worker->loop, &resolver->refresh,
                          has_addresses(resolver) ? valid_ms : UNKNOWN_MS);
@@ -170,7 +170,7 @@ static void on_refresh(struct wheel_timer *timer, uint64_t now_ms)
 enum resolver_result resolver_get(struct resolver *resolver, struct resolver_waiter *waiter,
                                   struct address *ret_address)
 {
-    if (resolver->fresh_until_ms <= core_now_ms(resolver->worker))
+    if (resolver->fresh_until_ms <= worker_now_ms(resolver->worker))
         start_lookup(resolver);
     if (has_addresses(resolver)) {
         *ret_address = *pick(resolver);
@@ -192,7 +192,7 @@ static void note_winner(struct resolver *resolver, const struct connector *conne
         struct known_address *known = find(resolver, &address);
         if (known != NULL)
             known->failed_until_ms =
-                i == connector->winner ? 0 : core_now_ms(resolver->worker) + FAILED_MS;
+                i == connector->winner ? 0 : worker_now_ms(resolver->worker) + FAILED_MS;
     }
 }
 

@@ -14,7 +14,7 @@ void tls_report_failure(const struct endpoint *endpoint, const char *cause)
 {
     static _Atomic uint64_t quiet_until_ms[SLOTS];
     _Atomic uint64_t *slot = &quiet_until_ms[hash_stable(endpoint->key) % SLOTS];
-    const uint64_t now_ms = core_now_ms(endpoint->worker);
+    const uint64_t now_ms = worker_now_ms(endpoint->worker);
     uint64_t until_ms = atomic_load(slot);
 
     if (now_ms < until_ms ||

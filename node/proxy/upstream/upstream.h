@@ -35,8 +35,8 @@ struct upstream_events {
     /* The result of connecting. `upstream` may be a new object, if ALPN chose HTTP/2. */
     void (*connected)(struct upstream *upstream, bool is_connected);
     /* A response head, borrowed until this returns. `rest` follows a final head. */
-    void (*answered)(struct upstream *upstream, const struct http_message *message,
-                     struct slice rest);
+    void (*responded)(struct upstream *upstream, const struct http_message *message,
+                      struct slice rest);
     /* More of the body, for upstream_piece, or of a tunnel. */
     void (*received)(struct upstream *upstream, struct slice data);
     /* Trailers as lines, before the last piece of the body. Not used for HTTP/1. */
@@ -76,7 +76,7 @@ struct upstream {
     bool has_local_error;    /* the gateway lacked descriptors, ports or memory for it */
     bool closes_with_reset;  /* HTTP/1: upstream_close sends RST instead of FIN */
     bool has_sent;           /* bytes of this request were sent */
-    bool has_answered;       /* bytes of its response have arrived */
+    bool has_responded;      /* bytes of its response have arrived */
 };
 
 /* Sets the callbacks and their user. Call it before anything is sent. */
@@ -88,7 +88,7 @@ static inline void upstream_use(struct upstream *upstream,
     upstream->user = user;
     upstream->method = (uint8_t)method;
     upstream->gives_trailers = upstream->is_raw = false;
-    upstream->has_sent = upstream->has_answered = false;
+    upstream->has_sent = upstream->has_responded = false;
 }
 /* Sends the head, then pieces, then the end, in as few calls as possible. After
  * CONN_QUEUED, send nothing more until `drained`. After CONN_FAILED, a response or `ended`
@@ -130,7 +130,7 @@ static inline enum upstream_part upstream_piece(struct upstream *upstream,
     return upstream->type->piece(upstream, data, ret_piece);
 }
 /* Releases it after a complete response. It may be reused if the whole request was sent. */
-static inline void upstream_give(struct upstream *upstream, bool is_clean)
+static inline void upstream_release(struct upstream *upstream, bool is_clean)
 {
     upstream->user = NULL;
     upstream->type->give(upstream, is_clean);

@@ -53,7 +53,7 @@ static void take_heads(struct upstream_conn *upstream_conn, struct slice data)
     /* Keeps alive the blocks that `data` and the message may point into. */
     struct head_reader old = {NULL, NULL};
 
-    upstream->has_answered = true;
+    upstream->has_responded = true;
     do {
         const struct http_message *message;
         struct slice rest;
@@ -75,10 +75,10 @@ static void take_heads(struct upstream_conn *upstream_conn, struct slice data)
         upstream_conn->is_irregular |= message->is_irregular;
         if (message->status >= 200 || message->status == 101) {
             begin_body(upstream_conn, message);
-            upstream->events->answered(upstream, message, rest);
+            upstream->events->responded(upstream, message, rest);
             break;
         }
-        upstream->events->answered(upstream, message, (struct slice){NULL, 0});
+        upstream->events->responded(upstream, message, (struct slice){NULL, 0});
     } while (upstream->user != NULL && data.size > 0);
     head_reader_reset(&old, blocks);
 }
@@ -184,7 +184,7 @@ static bool has_current_settings(const struct upstream_conn *upstream_conn)
 
     return endpoint->refs > 0 && upstream_conn->tls_key == endpoint->tls_key &&
            upstream_conn->generation == endpoint->generation &&
-           upstream_conn->introduces == endpoint->introduces;
+           upstream_conn->proxy_protocol_version == endpoint->proxy_protocol_version;
 }
 
 /* ALPN chose HTTP/2. The waiting request becomes the first stream, and also the last if the
@@ -193,7 +193,7 @@ static void change_protocol(struct upstream_conn *upstream_conn)
 {
     struct upstream *from = &upstream_conn->upstream;
     struct upstream_h2 *h2 = upstream_h2_open(upstream_conn);
-    struct upstream_h2_stream *stream = h2 == NULL ? NULL : upstream_h2_call(h2);
+    struct upstream_h2_stream *stream = h2 == NULL ? NULL : upstream_h2_open_stream(h2);
     upstream_conn->h2 = h2;
     endpoint_limit_chose_h2(from->endpoint);
     if (stream == NULL) {
@@ -322,7 +322,7 @@ static void give(struct upstream *upstream, bool is_clean)
     }
     upstream_conn->is_in_body = false;
     conn_set_bulk(&upstream_conn->conn, false);
-    upstream_conn->idle_since_ms = core_now_ms(worker);
+    upstream_conn->idle_since_ms = worker_now_ms(worker);
     list_prepend(upstream_conn->pin.is_set ? &endpoint->pinned : &endpoint->idle,
                  &upstream_conn->idle);
     endpoint->pinned_count += upstream_conn->pin.is_set;
@@ -384,7 +384,8 @@ static struct upstream_conn *upstream_conn_new(struct worker *worker)
     return upstream_conn;
 }
 
-static bool secure(struct upstream_conn *upstream_conn, const struct pool_call *request)
+static bool secure(struct upstream_conn *upstream_conn,
+                   const struct connection_request *request)
 {
     static const unsigned char offer[] = "\x08http/1.1";
     struct endpoint *endpoint = upstream_conn->upstream.endpoint;
@@ -393,7 +394,7 @@ static bool secure(struct upstream_conn *upstream_conn, const struct pool_call *
     upstream_conn->tls_key = endpoint->tls_key;
     if (session != NULL && request->is_raw) /* the client's protocol is not known */
         SSL_set_alpn_protos(session, NULL, 0);
-    else if (session != NULL && pool_call_needs_http1(request) &&
+    else if (session != NULL && connection_request_needs_http1(request) &&
              endpoint->protocol == SERVICE_AUTO)
         SSL_set_alpn_protos(session, offer, sizeof offer - 1);
     if (session != NULL && endpoint->session != NULL)
@@ -404,7 +405,7 @@ static bool secure(struct upstream_conn *upstream_conn, const struct pool_call *
 
 struct upstream_conn *upstream_conn_connect(struct endpoint *endpoint,
                                             const struct address *address,
-                                            const struct pool_call *request)
+                                            const struct connection_request *request)
 {
     struct upstream_conn *upstream_conn = upstream_conn_new(endpoint->worker);
     if (upstream_conn == NULL)
@@ -412,8 +413,8 @@ struct upstream_conn *upstream_conn_connect(struct endpoint *endpoint,
     upstream_conn->upstream.endpoint = endpoint;
     endpoint->open_count++;
     upstream_conn->generation = endpoint->generation;
-    upstream_conn->introduces = endpoint->introduces;
-    if (upstream_conn->introduces != 0 && !request->is_copy)
+    upstream_conn->proxy_protocol_version = endpoint->proxy_protocol_version;
+    if (upstream_conn->proxy_protocol_version != 0 && !request->is_copy)
         upstream_conn->peer = request->peer;
     if (request->has_connection_auth)
         pin_set(upstream_conn, request);
@@ -429,9 +430,9 @@ struct upstream_conn *upstream_conn_connect(struct endpoint *endpoint,
         }
     }
     if ((endpoint->tls != NULL && !secure(upstream_conn, request)) ||
-        (upstream_conn->introduces != 0 &&
-         !proxy_protocol_give(&upstream_conn->conn, upstream_conn->introduces,
-                              request->peer)) ||
+        (upstream_conn->proxy_protocol_version != 0 &&
+         !proxy_protocol_write(&upstream_conn->conn, upstream_conn->proxy_protocol_version,
+                               request->peer)) ||
         !resolver_connect(endpoint->resolver, &upstream_conn->conn, address,
                           &upstream_conn->race)) {
         upstream_conn_close(upstream_conn);
@@ -457,11 +458,12 @@ void upstream_conn_take(struct upstream_conn *upstream_conn)
 
 /* A client's own list is short: about one connection per endpoint that it has used. */
 static struct upstream_conn *find_idle(const struct endpoint *endpoint,
-                                       const struct peer *peer)
+                                       const struct client_info *peer)
 {
-    if (list_is_empty(&endpoint->idle) || (endpoint->introduces != 0 && peer == NULL))
+    if (list_is_empty(&endpoint->idle) ||
+        (endpoint->proxy_protocol_version != 0 && peer == NULL))
         return NULL;
-    if (endpoint->introduces == 0)
+    if (endpoint->proxy_protocol_version == 0)
         return container_of(endpoint->idle.next, struct upstream_conn, idle);
     list_each (&peer->kept, link) {
         struct upstream_conn *upstream_conn =
@@ -473,13 +475,13 @@ static struct upstream_conn *find_idle(const struct endpoint *endpoint,
     return NULL;
 }
 
-bool upstream_conn_has_idle(const struct endpoint *endpoint, const struct peer *peer)
+bool upstream_conn_has_idle(const struct endpoint *endpoint, const struct client_info *peer)
 {
     return find_idle(endpoint, peer) != NULL;
 }
 
 struct upstream_conn *upstream_conn_take_idle(struct endpoint *endpoint,
-                                              const struct peer *peer)
+                                              const struct client_info *peer)
 {
     struct upstream_conn *upstream_conn = find_idle(endpoint, peer);
     if (upstream_conn != NULL)
@@ -495,7 +497,7 @@ void upstream_conn_close_oldest(struct endpoint *endpoint)
     upstream_conn_close(container_of(idle->prev, struct upstream_conn, idle));
 }
 
-void upstream_conn_part(struct peer *peer)
+void upstream_conn_close_for_peer(struct client_info *peer)
 {
     struct list_link *link;
     while ((link = list_take_first(&peer->kept)) != NULL) {
@@ -533,7 +535,7 @@ void upstream_conn_close(struct upstream_conn *upstream_conn)
         return;
     upstream_conn_take(upstream_conn);
     list_remove(&upstream_conn->in_peer);
-    endpoint_limit_give(upstream_conn);
+    endpoint_limit_release(upstream_conn);
     upstream->endpoint->open_count--;
     upstream->endpoint = NULL;
     upstream->user = NULL;

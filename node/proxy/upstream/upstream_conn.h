@@ -9,17 +9,17 @@
 #include "node/proxy/upstream/upstream.h"
 #include "node/proxy/worker/worker_internal.h"
 
-struct pool_call;
+struct connection_request;
 
 struct upstream_conn {
     struct upstream upstream; /* first; used for HTTP/1 */
     struct upstream_h2 *h2;   /* NULL: HTTP/1, or not known yet */
     struct conn conn;
     struct list_link idle;
-    struct peer *peer;        /* its only client; NULL: shared, or single-use */
-    bool has_place;           /* see endpoint_limit.h */
-    struct list_link in_peer; /* in peer->kept, while the client may reuse it */
-    uint8_t introduces;       /* the endpoint's, when it was opened */
+    struct client_info *peer;       /* its only client; NULL: shared, or single-use */
+    bool has_slot;                  /* see endpoint_limit.h */
+    struct list_link in_peer;       /* in peer->kept, while the client may reuse it */
+    uint8_t proxy_protocol_version; /* the endpoint's, when it was opened */
     struct pin pin;
     struct resolver_race *race; /* while it connects to a name with several addresses */
     uint32_t generation;        /* the endpoint's, when it was opened */
@@ -42,7 +42,7 @@ struct upstream_conn {
 /* Whether it is reserved for one client, and has no client that could use it again. */
 static inline bool upstream_conn_is_single_use(const struct upstream_conn *upstream_conn)
 {
-    return (upstream_conn->introduces != 0 || upstream_conn->pin.is_set) &&
+    return (upstream_conn->proxy_protocol_version != 0 || upstream_conn->pin.is_set) &&
            upstream_conn->peer == NULL;
 }
 /* NULL: the upstream is an HTTP/2 stream. */
@@ -51,19 +51,20 @@ struct upstream_conn *upstream_conn_of_http1(struct upstream *upstream);
 /* Starts a new connection. Returns NULL if that fails at once. */
 struct upstream_conn *upstream_conn_connect(struct endpoint *endpoint,
                                             const struct address *address,
-                                            const struct pool_call *request);
+                                            const struct connection_request *request);
 void upstream_conn_close(struct upstream_conn *upstream_conn);
 /* Closes the connections that have been idle since `since_ms` or longer. */
 void upstream_conn_close_idle(struct endpoint *endpoint, uint64_t since_ms);
 void upstream_conn_close_oldest(struct endpoint *endpoint); /* there must be an idle one */
 /* Takes the most recently used idle connection that may serve the peer; NULL: none. */
 struct upstream_conn *upstream_conn_take_idle(struct endpoint *endpoint,
-                                              const struct peer *peer);
+                                              const struct client_info *peer);
 /* Takes this idle connection for a request. */
 void upstream_conn_take(struct upstream_conn *upstream_conn);
-bool upstream_conn_has_idle(const struct endpoint *endpoint, const struct peer *peer);
+bool upstream_conn_has_idle(const struct endpoint *endpoint,
+                            const struct client_info *peer);
 /* The client has gone: closes the connections that were reserved for it. */
-void upstream_conn_part(struct peer *peer);
+void upstream_conn_close_for_peer(struct client_info *peer);
 void upstream_conn_free_all(struct worker *worker);
 /* Enables TCP keep-alive for a tunnel, whose upstream is always a struct upstream_conn. */
 static inline void upstream_conn_keep_alive(struct upstream *upstream, uint32_t idle_ms)

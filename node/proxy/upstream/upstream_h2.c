@@ -58,7 +58,7 @@ static int on_frame(nghttp2_session *session, const nghttp2_frame *frame, void *
         h2->is_settled = true;
         if ((frame->hd.flags & NGHTTP2_FLAG_ACK) != 0)
             h2->round_trip_ms =
-                (uint32_t)(core_now_ms(worker_of(h2)) - h2->settings_sent_ms);
+                (uint32_t)(worker_now_ms(worker_of(h2)) - h2->settings_sent_ms);
         break;
     case NGHTTP2_GOAWAY: /* nghttp2 closes what was not processed as refused */
         upstream_h2_leave(h2);
@@ -107,7 +107,7 @@ static int on_sent(nghttp2_session *session, const nghttp2_frame *frame, void *u
     struct upstream_h2_stream *stream = stream_of(h2, frame->hd.stream_id);
     (void)session;
     if (frame->hd.type == NGHTTP2_SETTINGS && (frame->hd.flags & NGHTTP2_FLAG_ACK) == 0)
-        h2->settings_sent_ms = core_now_ms(worker_of(h2));
+        h2->settings_sent_ms = worker_now_ms(worker_of(h2));
     if (stream != NULL && frame->hd.type == NGHTTP2_HEADERS)
         stream->upstream.has_sent = true;
     return 0;
@@ -130,7 +130,7 @@ bool upstream_h2_start_worker(struct worker *worker)
 
     list_init(&worker->h2_client.conns);
     list_init(&worker->h2_client.flushes);
-    list_init(&worker->h2_client.news);
+    list_init(&worker->h2_client.pending);
     if (nghttp2_session_callbacks_new(&callbacks) != 0)
         return false;
     worker->h2_client.callbacks = callbacks;
@@ -178,8 +178,8 @@ struct upstream_h2 *upstream_h2_open(struct upstream_conn *upstream_conn)
         worker->allocated++;
     }
     *h2 = (struct upstream_h2){.upstream_conn = upstream_conn,
-                               .idle_since_ms = core_now_ms(worker)};
-    list_init(&h2->calls);
+                               .idle_since_ms = worker_now_ms(worker)};
+    list_init(&h2->streams);
     if (nghttp2_session_client_new3(&h2->session, worker->h2_client.callbacks, h2,
                                     worker->h2_client.option,
                                     &worker->h2_memory.calls) != 0)
@@ -230,9 +230,9 @@ static void fail_connection(struct upstream_h2 *h2)
     bool is_refused = conn_tls_is_refused(&h2->upstream_conn->conn);
     h2->is_leaving = true;
     upstream_h2_unlink(h2);
-    while (!list_is_empty(&h2->calls)) {
+    while (!list_is_empty(&h2->streams)) {
         struct upstream_h2_stream *stream =
-            container_of(h2->calls.next, struct upstream_h2_stream, link);
+            container_of(h2->streams.next, struct upstream_h2_stream, link);
         stream->upstream.tls_failed = is_refused;
         stream->upstream.tls_failure = h2->upstream_conn->upstream.tls_failure;
         stream->upstream.has_local_error |= h2->upstream_conn->upstream.has_local_error;
@@ -264,9 +264,9 @@ static void close_gracefully(struct upstream_h2 *h2)
 
 void upstream_h2_settle(struct upstream_h2 *h2)
 {
-    if (!list_is_linked(&h2->in_worker) || h2->call_count > 0)
+    if (!list_is_linked(&h2->in_worker) || h2->stream_count > 0)
         return;
-    h2->idle_since_ms = core_now_ms(worker_of(h2));
+    h2->idle_since_ms = worker_now_ms(worker_of(h2));
     /* Closed by the end of the turn: nghttp2, or a user, may be on the stack. */
     if (h2->is_leaving || !h2->upstream_conn->upstream.is_connected)
         upstream_h2_wants_flush(h2);
@@ -288,7 +288,7 @@ static bool has_capacity(const struct upstream_h2 *h2)
         h2->session, NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS);
     if (!h2->is_settled && most > GUESSED_STREAMS)
         most = GUESSED_STREAMS;
-    return h2->call_count < most &&
+    return h2->stream_count < most &&
            (endpoint->request_limit == 0 || h2->begun < endpoint->request_limit) &&
            nghttp2_session_check_request_allowed(h2->session) != 0;
 }
@@ -302,7 +302,7 @@ struct upstream_h2 *upstream_h2_find_idle(const struct endpoint *endpoint)
 {
     list_each (&endpoint->h2, link) {
         struct upstream_h2 *h2 = container_of(link, struct upstream_h2, in_endpoint);
-        if (h2->call_count == 0)
+        if (h2->stream_count == 0)
             return h2;
     }
     return NULL;
@@ -310,7 +310,8 @@ struct upstream_h2 *upstream_h2_find_idle(const struct endpoint *endpoint)
 
 /* Searches the connections that are reserved for the peer. */
 static struct upstream_h2 *find_available_for(const struct endpoint *endpoint,
-                                              const struct peer *peer, bool is_pinned)
+                                              const struct client_info *peer,
+                                              bool is_pinned)
 {
     list_each (&peer->kept, link) {
         struct upstream_conn *upstream_conn =
@@ -324,9 +325,9 @@ static struct upstream_h2 *find_available_for(const struct endpoint *endpoint,
 }
 
 static struct upstream_h2 *find_available(const struct endpoint *endpoint,
-                                          const struct peer *peer)
+                                          const struct client_info *peer)
 {
-    if (endpoint->introduces != 0)
+    if (endpoint->proxy_protocol_version != 0)
         return peer == NULL ? NULL : find_available_for(endpoint, peer, false);
     list_each (&endpoint->h2, link) {
         struct upstream_h2 *h2 = container_of(link, struct upstream_h2, in_endpoint);
@@ -338,17 +339,18 @@ static struct upstream_h2 *find_available(const struct endpoint *endpoint,
     return NULL;
 }
 
-bool upstream_h2_has_room(const struct endpoint *endpoint, const struct peer *peer)
+bool upstream_h2_has_capacity(const struct endpoint *endpoint,
+                              const struct client_info *peer)
 {
     return find_available(endpoint, peer) != NULL;
 }
 
-bool upstream_h2_has_pinned(const struct endpoint *endpoint, const struct peer *peer)
+bool upstream_h2_has_pinned(const struct endpoint *endpoint, const struct client_info *peer)
 {
     return peer != NULL && find_available_for(endpoint, peer, true) != NULL;
 }
 
-struct upstream_h2_stream *upstream_h2_call(struct upstream_h2 *h2)
+struct upstream_h2_stream *upstream_h2_open_stream(struct upstream_h2 *h2)
 {
     struct endpoint *endpoint = h2->upstream_conn->upstream.endpoint;
     struct upstream_h2_stream *stream = upstream_h2_stream_new(h2);
@@ -361,10 +363,10 @@ struct upstream_h2_stream *upstream_h2_call(struct upstream_h2 *h2)
     return stream;
 }
 
-struct upstream *upstream_h2_take(struct endpoint *endpoint, const struct peer *peer)
+struct upstream *upstream_h2_take(struct endpoint *endpoint, const struct client_info *peer)
 {
     struct upstream_h2 *h2 = find_available(endpoint, peer);
-    struct upstream_h2_stream *stream = h2 == NULL ? NULL : upstream_h2_call(h2);
+    struct upstream_h2_stream *stream = h2 == NULL ? NULL : upstream_h2_open_stream(h2);
     return stream == NULL ? NULL : &stream->upstream;
 }
 
@@ -376,9 +378,9 @@ void upstream_h2_connected(struct upstream_h2 *h2, bool is_connected)
     if (!is_connected) {
         upstream_h2_unlink(h2);
         h2->is_leaving = true;
-        while (!list_is_empty(&h2->calls)) {
+        while (!list_is_empty(&h2->streams)) {
             struct upstream_h2_stream *stream =
-                container_of(h2->calls.next, struct upstream_h2_stream, link);
+                container_of(h2->streams.next, struct upstream_h2_stream, link);
             stream->upstream.tls_failed = h2->upstream_conn->upstream.tls_failed;
             stream->upstream.tls_failure = h2->upstream_conn->upstream.tls_failure;
             stream->upstream.has_local_error = h2->upstream_conn->upstream.has_local_error;
@@ -387,9 +389,9 @@ void upstream_h2_connected(struct upstream_h2 *h2, bool is_connected)
         upstream_conn_close(h2->upstream_conn);
         return;
     }
-    h2->heard_ms = core_now_ms(worker_of(h2));
+    h2->heard_ms = worker_now_ms(worker_of(h2));
     upstream_h2_wants_flush(h2);
-    for (link = h2->calls.next; link != &h2->calls; link = next) {
+    for (link = h2->streams.next; link != &h2->streams; link = next) {
         next = link->next;
         struct upstream_h2_stream *stream =
             container_of(link, struct upstream_h2_stream, link);
@@ -402,16 +404,16 @@ void upstream_h2_received(struct upstream_h2 *h2, struct slice data, int error)
 {
     struct worker *worker = worker_of(h2);
     if (error == 0) {
-        h2->heard_ms = core_now_ms(worker);
+        h2->heard_ms = worker_now_ms(worker);
         ssize_t took =
             nghttp2_session_mem_recv(h2->session, (const uint8_t *)data.data, data.size);
         error = took < 0 ? UV_EPROTO : 0;
         upstream_h2_wants_flush(h2);
     }
-    upstream_h2_stream_tell_all(worker);
+    upstream_h2_stream_deliver_all(worker);
     if (error != 0 || is_over(h2))
         fail_connection(h2);
-    upstream_h2_stream_tell_all(worker);
+    upstream_h2_stream_deliver_all(worker);
 }
 
 void upstream_h2_drained(struct upstream_h2 *h2, int error)
@@ -454,21 +456,21 @@ static void write_out(struct upstream_h2 *h2)
 bool upstream_h2_flush_all(struct worker *worker)
 {
     bool has_done = false;
-    while (!list_is_empty(&worker->h2_client.news) ||
+    while (!list_is_empty(&worker->h2_client.pending) ||
            !list_is_empty(&worker->h2_client.flushes)) {
         has_done = true;
-        upstream_h2_stream_tell_all(worker);
+        upstream_h2_stream_deliver_all(worker);
         while (!list_is_empty(&worker->h2_client.flushes)) {
             struct upstream_h2 *h2 =
                 container_of(worker->h2_client.flushes.next, struct upstream_h2, in_flush);
             list_remove(&h2->in_flush);
-            if (h2->call_count == 0 &&
+            if (h2->stream_count == 0 &&
                 (h2->is_leaving || !h2->upstream_conn->upstream.is_connected))
                 close_gracefully(h2);
             else if (h2->upstream_conn->upstream.is_connected)
                 write_out(h2);
             if (list_is_linked(&h2->in_worker) && is_over(h2)) {
-                upstream_h2_stream_tell_all(worker);
+                upstream_h2_stream_deliver_all(worker);
                 fail_connection(h2);
             }
         }
@@ -487,11 +489,12 @@ void upstream_h2_leave_all(struct endpoint *endpoint)
 
 void upstream_h2_sweep(struct worker *worker, uint32_t most_ms)
 {
-    uint64_t now_ms = core_now_ms(worker);
+    uint64_t now_ms = worker_now_ms(worker);
     list_each (&worker->h2_client.conns, link) {
         struct upstream_h2 *h2 = container_of(link, struct upstream_h2, in_worker);
-        uint32_t idle_ms = pool_idle_ms(h2->upstream_conn->upstream.endpoint, most_ms);
-        if (h2->call_count == 0 && idle_ms > 0 && now_ms - h2->idle_since_ms >= idle_ms)
+        uint32_t idle_ms =
+            connection_pool_idle_ms(h2->upstream_conn->upstream.endpoint, most_ms);
+        if (h2->stream_count == 0 && idle_ms > 0 && now_ms - h2->idle_since_ms >= idle_ms)
             upstream_h2_leave(h2);
     }
 }

@@ -19,12 +19,12 @@ struct upstream_h2_stream;
 struct upstream_h2 {
     struct upstream_conn *upstream_conn; /* the underlying connection */
     nghttp2_session *session;
-    struct list_link calls;
+    struct list_link streams;
     struct list_link in_endpoint; /* linked while it accepts new streams */
     struct list_link in_worker;   /* all */
     struct list_link in_flush;    /* has something to write */
     struct upstream_h2 *next_free;
-    uint32_t call_count;
+    uint32_t stream_count;
     uint32_t begun; /* streams so far */
     uint64_t idle_since_ms;
     uint64_t heard_ms; /* when bytes last arrived */
@@ -39,16 +39,19 @@ struct upstream_h2 {
 struct upstream_h2 *upstream_h2_open(struct upstream_conn *upstream_conn);
 /* Opens a stream on a connection that has capacity and may serve the peer. It may still be
  * connecting. Returns NULL if there is none. */
-struct upstream *upstream_h2_take(struct endpoint *endpoint, const struct peer *peer);
-bool upstream_h2_has_room(const struct endpoint *endpoint, const struct peer *peer);
+struct upstream *upstream_h2_take(struct endpoint *endpoint,
+                                  const struct client_info *peer);
+bool upstream_h2_has_capacity(const struct endpoint *endpoint,
+                              const struct client_info *peer);
 /* Whether the peer has a pinned connection (pin.h) that can take another stream. */
-bool upstream_h2_has_pinned(const struct endpoint *endpoint, const struct peer *peer);
+bool upstream_h2_has_pinned(const struct endpoint *endpoint,
+                            const struct client_info *peer);
 /* Whether this connection can take another stream. */
 bool upstream_h2_is_available(const struct upstream_h2 *h2);
 /* A connection without streams; NULL: there is none. */
 struct upstream_h2 *upstream_h2_find_idle(const struct endpoint *endpoint);
 /* Opens a stream on this connection. Returns NULL if out of memory. */
-struct upstream_h2_stream *upstream_h2_call(struct upstream_h2 *h2);
+struct upstream_h2_stream *upstream_h2_open_stream(struct upstream_h2 *h2);
 
 /* Events of the underlying connection. */
 void upstream_h2_connected(struct upstream_h2 *h2, bool is_connected);
@@ -68,7 +71,7 @@ bool upstream_h2_flush_all(struct worker *worker);
 
 /* Applies upstream_h2_leave to all connections of the endpoint. */
 void upstream_h2_leave_all(struct endpoint *endpoint);
-/* Closes those idle for too long, by pool_idle_ms. */
+/* Closes those idle for too long, by connection_pool_idle_ms. */
 void upstream_h2_sweep(struct worker *worker, uint32_t most_ms);
 bool upstream_h2_start_worker(struct worker *worker);
 /* At the end of the worker: closes all. */

@@ -32,8 +32,8 @@ static struct buffer_pool *blocks_of(struct upstream_h2_stream *stream)
 
 static void schedule_event(struct upstream_h2_stream *stream)
 {
-    if (!list_is_linked(&stream->in_news))
-        list_append(&stream->upstream.worker->h2_client.news, &stream->in_news);
+    if (!list_is_linked(&stream->in_pending))
+        list_append(&stream->upstream.worker->h2_client.pending, &stream->in_pending);
 }
 
 /* ---- memory ---- */
@@ -89,9 +89,9 @@ struct upstream_h2_stream *upstream_h2_stream_new(struct upstream_h2 *h2)
                      .endpoint = h2->upstream_conn->upstream.endpoint,
                      .is_connected = h2->upstream_conn->upstream.is_connected},
         .h2 = h2,
-        .window = {.go_on = open_window}};
-    list_append(&h2->calls, &stream->link);
-    h2->call_count++;
+        .window = {.resume = open_window}};
+    list_append(&h2->streams, &stream->link);
+    h2->stream_count++;
     return stream;
 }
 
@@ -113,7 +113,7 @@ static void release(struct upstream_h2_stream *stream)
     stream->out = stream->lines = stream->head.bytes = stream->trailers.bytes = stream->in =
         NULL;
     backpressure_leave(&worker->backpressure, &stream->window);
-    list_remove(&stream->in_news);
+    list_remove(&stream->in_pending);
     list_remove(&stream->link);
     stream->upstream.user = NULL;
     stream->upstream.endpoint = NULL;
@@ -121,7 +121,7 @@ static void release(struct upstream_h2_stream *stream)
     stream->next_free = worker->h2_client.ended_streams;
     worker->h2_client.ended_streams = stream;
     if (h2 != NULL) {
-        h2->call_count--;
+        h2->stream_count--;
         upstream_h2_settle(h2);
     }
 }
@@ -180,7 +180,7 @@ static bool begin(struct upstream_h2_stream *stream, struct slice head, bool has
     nv_of(nv, fields, count);
     stream->id = nghttp2_submit_request(stream->h2->session, NULL, nv, count,
                                         has_body ? &provider : NULL, stream);
-    stream->sent_ms = core_now_ms(stream->upstream.worker);
+    stream->sent_ms = worker_now_ms(stream->upstream.worker);
     return stream->id > 0;
 }
 
@@ -265,7 +265,7 @@ ssize_t upstream_h2_stream_read(struct upstream_h2_stream *stream, uint8_t *to, 
         size = left;
     if (size > 0)
         memcpy(to, stream->out->data + stream->out_at, size);
-    stream->moved_ms = core_now_ms(stream->upstream.worker);
+    stream->moved_ms = worker_now_ms(stream->upstream.worker);
     stream->out_at += size;
     if (size == left) {
         block_give(blocks_of(stream), stream->out);
@@ -359,14 +359,14 @@ static void interim(struct upstream_h2_stream *stream)
         schedule_event(stream);
         return;
     }
-    upstream->events->answered(upstream, message, (struct slice){NULL, 0});
+    upstream->events->responded(upstream, message, (struct slice){NULL, 0});
     block_give(blocks_of(stream), stream->head.bytes);
     stream->head = (struct h2_part){.bytes = NULL};
 }
 
 void upstream_h2_stream_fields_end(struct upstream_h2_stream *stream)
 {
-    stream->upstream.has_answered = true;
+    stream->upstream.has_responded = true;
     if (stream->is_interim && !stream->is_invalid) {
         interim(stream);
         return;
@@ -416,7 +416,7 @@ void upstream_h2_stream_closed(struct upstream_h2_stream *stream, uint32_t error
     stream->error_code = error_code;
     /* The upstream reset this stream, so the connection was not stale. */
     if (stream->is_torn)
-        stream->upstream.has_answered = true;
+        stream->upstream.has_responded = true;
     schedule_event(stream);
 }
 
@@ -484,7 +484,7 @@ static void deliver_body(struct upstream_h2_stream *stream,
         upstream->events->trailers(upstream, lines);
     stream->unconsumed += size;
     if (message != NULL)
-        upstream->events->answered(upstream, message, data);
+        upstream->events->responded(upstream, message, data);
     else
         upstream->events->received(upstream, data);
     block_give(blocks, in);
@@ -541,12 +541,12 @@ static void deliver_events(struct upstream_h2_stream *stream)
     }
 }
 
-void upstream_h2_stream_tell_all(struct worker *worker)
+void upstream_h2_stream_deliver_all(struct worker *worker)
 {
-    while (!list_is_empty(&worker->h2_client.news)) {
-        struct upstream_h2_stream *stream =
-            container_of(worker->h2_client.news.next, struct upstream_h2_stream, in_news);
-        list_remove(&stream->in_news);
+    while (!list_is_empty(&worker->h2_client.pending)) {
+        struct upstream_h2_stream *stream = container_of(
+            worker->h2_client.pending.next, struct upstream_h2_stream, in_pending);
+        list_remove(&stream->in_pending);
         deliver_events(stream);
     }
 }
@@ -571,7 +571,7 @@ void upstream_h2_stream_lost(struct upstream_h2_stream *stream)
     }
     if (stream->is_ended && !stream->is_torn) { /* the whole response has arrived */
         list_remove(&stream->link);
-        stream->h2->call_count--;
+        stream->h2->stream_count--;
         stream->h2 = NULL;
         schedule_event(stream);
         return;
@@ -600,8 +600,8 @@ static void close_it(struct upstream *upstream)
      * streams. */
     if (h2 != NULL &&
         (!upstream->is_connected ||
-         (!upstream->has_answered && stream->id > 0 && h2->heard_ms <= stream->sent_ms &&
-          core_now_ms(upstream->worker) > stream->sent_ms + SILENT_MS)))
+         (!upstream->has_responded && stream->id > 0 && h2->heard_ms <= stream->sent_ms &&
+          worker_now_ms(upstream->worker) > stream->sent_ms + SILENT_MS)))
         upstream_h2_leave(h2);
     reset(stream, NGHTTP2_CANCEL);
     release(stream);

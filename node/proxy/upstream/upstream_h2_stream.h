@@ -16,10 +16,10 @@ struct h2_part {
 };
 
 struct upstream_h2_stream {
-    struct upstream upstream; /* first */
-    struct upstream_h2 *h2;   /* NULL: detached from its connection */
-    struct list_link link;    /* in its connection's list of streams */
-    struct list_link in_news; /* linked while an event is pending */
+    struct upstream upstream;    /* first */
+    struct upstream_h2 *h2;      /* NULL: detached from its connection */
+    struct list_link link;       /* in its connection's list of streams */
+    struct list_link in_pending; /* linked while an event is pending */
     struct upstream_h2_stream *next_free;
     int32_t id;        /* 0: nothing sent */
     uint64_t sent_ms;  /* when its head went to nghttp2 */
@@ -72,7 +72,7 @@ ssize_t upstream_h2_stream_read(struct upstream_h2_stream *stream, uint8_t *to, 
                                 uint32_t *flags);
 
 /* Delivers the pending events of all streams. */
-void upstream_h2_stream_tell_all(struct worker *worker);
+void upstream_h2_stream_deliver_all(struct worker *worker);
 /* Makes finished streams available for reuse. */
 void upstream_h2_stream_recycle(struct worker *worker);
 void upstream_h2_stream_free_all(struct worker *worker);

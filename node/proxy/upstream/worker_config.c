@@ -8,75 +8,76 @@
 #include <stdlib.h>
 
 /* A route's bulkhead. It lives as long as a worker config that has used it. */
-struct route_gate {
-    struct bulkhead_state gate; /* first */
-    struct slice route;         /* owned */
+struct route_bulkhead {
+    struct bulkhead_state bulkhead; /* first */
+    struct slice route;             /* owned */
     unsigned refs;
 };
 
-static struct route_gate *route_gate_ref(struct worker *worker, struct slice route)
+static struct route_bulkhead *route_bulkhead_ref(struct worker *worker, struct slice route)
 {
-    struct route_gate *gate = table_get(&worker->queues.route_bulkheads, route);
-    if (gate != NULL) {
-        gate->refs++;
-        return gate;
+    struct route_bulkhead *bulkhead = table_get(&worker->queues.route_bulkheads, route);
+    if (bulkhead != NULL) {
+        bulkhead->refs++;
+        return bulkhead;
     }
-    gate = calloc(1, sizeof *gate);
+    bulkhead = calloc(1, sizeof *bulkhead);
     char *copy = slice_to_string(route);
-    if (gate != NULL && copy != NULL &&
-        bulkhead_state_init(worker, &gate->gate, 'r', route)) {
-        gate->route = slice_of(copy, route.size);
-        gate->refs = 1;
-        if (table_put(&worker->queues.route_bulkheads, gate->route, gate))
-            return gate;
-        bulkhead_state_deinit(worker, &gate->gate);
+    if (bulkhead != NULL && copy != NULL &&
+        bulkhead_state_init(worker, &bulkhead->bulkhead, 'r', route)) {
+        bulkhead->route = slice_of(copy, route.size);
+        bulkhead->refs = 1;
+        if (table_put(&worker->queues.route_bulkheads, bulkhead->route, bulkhead))
+            return bulkhead;
+        bulkhead_state_deinit(worker, &bulkhead->bulkhead);
     }
     free(copy);
-    free(gate);
+    free(bulkhead);
     return NULL;
 }
 
-static void route_gate_unref(struct worker *worker, struct route_gate *gate)
+static void route_bulkhead_unref(struct worker *worker, struct route_bulkhead *bulkhead)
 {
-    if (gate == NULL || --gate->refs > 0)
+    if (bulkhead == NULL || --bulkhead->refs > 0)
         return;
-    table_remove(&worker->queues.route_bulkheads, gate->route);
-    bulkhead_state_deinit(worker, &gate->gate);
-    free((void *)(uintptr_t)gate->route.data);
-    free(gate);
+    table_remove(&worker->queues.route_bulkheads, bulkhead->route);
+    bulkhead_state_deinit(worker, &bulkhead->bulkhead);
+    free((void *)(uintptr_t)bulkhead->route.data);
+    free(bulkhead);
 }
 
-static void leave_service(struct worker_config *serving,
+static void leave_service(struct worker_config *worker_config,
                           struct worker_config_service *service)
 {
     if (service->endpoints != NULL)
         for (uint32_t k = 0; k < service->target->endpoint_count; k++)
-            pool_endpoint_unref(service->endpoints[k]);
-    pool_service_unref(serving->worker, service->live);
+            connection_pool_endpoint_unref(service->endpoints[k]);
+    connection_pool_service_unref(worker_config->worker, service->live);
     free(service->endpoints);
     free(service->lives);
     free(service->in_region);
 }
 
-static void worker_config_free(struct worker_config *serving)
+static void worker_config_free(struct worker_config *worker_config)
 {
-    for (uint32_t i = 0; i < serving->service_count; i++)
-        leave_service(serving, &serving->services[i]);
-    leave_service(serving, &serving->relay);
-    free(serving->services);
-    for (uint32_t i = 0; serving->gates != NULL && i < serving->plan_count; i++)
-        route_gate_unref(serving->worker, serving->gates[i]);
-    free(serving->gates);
-    free(serving->routes);
-    runtime_config_unref(serving->runtime);
-    free(serving);
+    for (uint32_t i = 0; i < worker_config->service_count; i++)
+        leave_service(worker_config, &worker_config->services[i]);
+    leave_service(worker_config, &worker_config->relay);
+    free(worker_config->services);
+    for (uint32_t i = 0; worker_config->bulkheads != NULL && i < worker_config->plan_count;
+         i++)
+        route_bulkhead_unref(worker_config->worker, worker_config->bulkheads[i]);
+    free(worker_config->bulkheads);
+    free(worker_config->routes);
+    runtime_config_unref(worker_config->runtime);
+    free(worker_config);
 }
 
-static bool join_service(struct worker_config *serving,
+static bool join_service(struct worker_config *worker_config,
                          struct worker_config_service *service)
 {
     const struct target_service *target = service->target;
-    service->live = pool_service_ref(serving->worker, target->name);
+    service->live = connection_pool_service_ref(worker_config->worker, target->name);
     service->endpoints = calloc(target->endpoint_count + 1, sizeof(struct endpoint *));
     service->lives = calloc(target->endpoint_count + 1, sizeof(struct endpoint_live *));
     if (service->live == NULL || service->endpoints == NULL || service->lives == NULL)
@@ -85,8 +86,8 @@ static bool join_service(struct worker_config *serving,
     bool was_served = service->live->refs > 1;
     for (uint32_t i = 0; i < target->endpoint_count; i++) {
         const struct target_endpoint *from = &target->endpoints[i];
-        struct endpoint *endpoint =
-            pool_endpoint_ref(serving->worker, from->key, from->host, from->port);
+        struct endpoint *endpoint = connection_pool_endpoint_ref(
+            worker_config->worker, from->key, from->host, from->port);
         service->endpoints[i] = endpoint;
         if (endpoint == NULL)
             return false;
@@ -95,19 +96,21 @@ static bool join_service(struct worker_config *serving,
         if (from->weight == 0) /* regaining weight counts as recovering */
             endpoint->live.was_down = true;
         service->lives[i] = &endpoint->live;
-        if (!pool_endpoint_secure(endpoint, target->tls, endpoint_name_of_server(from)))
+        if (!connection_pool_endpoint_secure(endpoint, target->tls,
+                                             endpoint_name_of_server(from)))
             return false;
         endpoint->connect_timeout_ms = target->connect_timeout_ms;
-        pool_endpoint_speak(endpoint, target->protocol, target->introduces);
+        connection_pool_set_protocol(endpoint, target->protocol,
+                                     target->proxy_protocol_version);
         endpoint->reconnect.is_enabled = target->balance_set.member_count > 1;
         endpoint->idle_ms = target->idle_ms;
-        endpoint->joined = serving->worker->pool.joined;
+        endpoint->joined = worker_config->worker->pool.joined;
         endpoint->drain_ms = target->drain_ms;
         endpoint->retire_ms = 0;
         endpoint->h2_stream_window = target->h2_stream_window;
         endpoint->request_limit = target->pool_requests;
-        endpoint_limit_limit(endpoint, target->endpoint_in_flight,
-                             target->pool_connections);
+        endpoint_limit_configure(endpoint, target->endpoint_in_flight,
+                                 target->pool_connections);
     }
     if (target->in_region == NULL)
         return true;
@@ -122,68 +125,70 @@ static bool join_service(struct worker_config *serving,
 struct worker_config *worker_config_new(struct worker *worker,
                                         struct runtime_config *runtime)
 {
-    struct worker_config *serving = calloc(1, sizeof *serving);
-    if (serving == NULL) {
+    struct worker_config *worker_config = calloc(1, sizeof *worker_config);
+    if (worker_config == NULL) {
         runtime_config_unref(runtime);
         return NULL;
     }
-    serving->worker = worker;
+    worker_config->worker = worker;
     worker->pool.joined++;
-    serving->runtime = runtime;
-    serving->revision = runtime_config_revision(runtime);
-    serving->pins = 1;
-    serving->plan_count = runtime_config_plan_count(runtime);
-    serving->routes = calloc(serving->plan_count + 1, sizeof(struct route_counts *));
+    worker_config->runtime = runtime;
+    worker_config->revision = runtime_config_revision(runtime);
+    worker_config->pins = 1;
+    worker_config->plan_count = runtime_config_plan_count(runtime);
+    worker_config->routes =
+        calloc(worker_config->plan_count + 1, sizeof(struct route_counts *));
     uint32_t count = runtime_config_service_count(runtime);
-    serving->services = calloc(count + 1, sizeof *serving->services);
-    if (serving->routes == NULL || serving->services == NULL)
+    worker_config->services = calloc(count + 1, sizeof *worker_config->services);
+    if (worker_config->routes == NULL || worker_config->services == NULL)
         goto fail;
     for (uint32_t i = 0; i < count; i++) {
-        serving->services[i].target = runtime_config_service_at(runtime, i);
-        serving->service_count = i + 1;
-        if (!join_service(serving, &serving->services[i]))
+        worker_config->services[i].target = runtime_config_service_at(runtime, i);
+        worker_config->service_count = i + 1;
+        if (!join_service(worker_config, &worker_config->services[i]))
             goto fail;
     }
     const struct runtime_config_relay *relay = runtime_config_relay(runtime);
     if (relay != NULL) {
-        serving->relay.target = &relay->service;
-        if (!join_service(serving, &serving->relay))
+        worker_config->relay.target = &relay->service;
+        if (!join_service(worker_config, &worker_config->relay))
             goto fail;
     }
-    return serving;
+    return worker_config;
 
 fail:
-    worker_config_free(serving);
+    worker_config_free(worker_config);
     return NULL;
 }
 
-void worker_config_unpin(struct worker_config *serving)
+void worker_config_unpin(struct worker_config *worker_config)
 {
-    if (serving == NULL || --serving->pins > 0)
+    if (worker_config == NULL || --worker_config->pins > 0)
         return;
-    worker_config_free(serving);
+    worker_config_free(worker_config);
 }
 
-struct bulkhead_state *worker_config_gate(struct worker_config *serving,
-                                          const struct plan *plan)
+struct bulkhead_state *worker_config_bulkhead(struct worker_config *worker_config,
+                                              const struct plan *plan)
 {
-    if (serving->gates == NULL)
-        serving->gates = calloc(serving->plan_count + 1, sizeof(struct route_gate *));
-    if (serving->gates == NULL)
+    if (worker_config->bulkheads == NULL)
+        worker_config->bulkheads =
+            calloc(worker_config->plan_count + 1, sizeof(struct route_bulkhead *));
+    if (worker_config->bulkheads == NULL)
         return NULL;
-    struct route_gate **gate = &serving->gates[plan->number];
-    if (*gate == NULL)
-        *gate = route_gate_ref(serving->worker, plan->route);
-    return *gate == NULL ? NULL : &(*gate)->gate;
+    struct route_bulkhead **bulkhead = &worker_config->bulkheads[plan->number];
+    if (*bulkhead == NULL)
+        *bulkhead = route_bulkhead_ref(worker_config->worker, plan->route);
+    return *bulkhead == NULL ? NULL : &(*bulkhead)->bulkhead;
 }
 
-struct route_counts *worker_config_route(struct worker_config *serving,
+struct route_counts *worker_config_route(struct worker_config *worker_config,
                                          const struct plan *plan)
 {
     if (plan == NULL)
-        return serving->worker->counts.unmatched;
-    struct route_counts **route = &serving->routes[plan->number];
+        return worker_config->worker->counts.unmatched;
+    struct route_counts **route = &worker_config->routes[plan->number];
     if (*route == NULL)
-        *route = worker_metrics_route(&serving->worker->counts, plan->route);
+        *route = worker_metrics_route(&worker_config->worker->counts, plan->route);
     return *route;
 }

@@ -18,7 +18,7 @@ struct worker_config_service {
         *in_region; /* of target->in_region; shares the rest; owned */
 };
 
-struct route_gate;
+struct route_bulkhead;
 
 struct worker_config {
     struct worker *worker;
@@ -28,9 +28,9 @@ struct worker_config {
     struct worker_config_service *services; /* by number */
     uint32_t service_count;
     struct worker_config_service
-        relay;                    /* of runtime_config_relay; without a target: none */
-    struct route_counts **routes; /* by plan number; filled at first use */
-    struct route_gate **gates;    /* the same; NULL before the first */
+        relay;                         /* of runtime_config_relay; without a target: none */
+    struct route_counts **routes;      /* by plan number; filled at first use */
+    struct route_bulkhead **bulkheads; /* the same; NULL before the first */
     uint32_t plan_count;
 };
 
@@ -38,29 +38,29 @@ struct worker_config {
  * NULL if out of memory. */
 struct worker_config *worker_config_new(struct worker *worker,
                                         struct runtime_config *runtime);
-static inline struct worker_config *worker_config_pin(struct worker_config *serving)
+static inline struct worker_config *worker_config_pin(struct worker_config *worker_config)
 {
-    serving->pins++;
-    return serving;
+    worker_config->pins++;
+    return worker_config;
 }
 /* The fallback or mirror `other`, for a request to `first`. It stays in the region if
  * `first` must. */
 static inline struct worker_config_service *
-worker_config_other(struct worker_config *serving, const struct target_service *first,
+worker_config_other(struct worker_config *worker_config, const struct target_service *first,
                     const struct target_service *other)
 {
-    struct worker_config_service *service = &serving->services[other->number];
+    struct worker_config_service *service = &worker_config->services[other->number];
 
     return first->is_strictly_local && !other->is_strictly_local ? service->in_region
                                                                  : service;
 }
 /* Accepts NULL. */
-void worker_config_unpin(struct worker_config *serving);
+void worker_config_unpin(struct worker_config *worker_config);
 /* The bulkhead of the plan's route; the same over changes of the configuration. NULL: out
  * of memory. */
-struct bulkhead_state *worker_config_gate(struct worker_config *serving,
-                                          const struct plan *plan);
-struct route_counts *worker_config_route(struct worker_config *serving,
+struct bulkhead_state *worker_config_bulkhead(struct worker_config *worker_config,
+                                              const struct plan *plan);
+struct route_counts *worker_config_route(struct worker_config *worker_config,
                                          const struct plan *plan);
 
 #endif

@@ -40,7 +40,7 @@ uint32_t h2_window_consume(struct h2_window *window, struct worker *worker, size
                            struct h2_window_bounds bounds)
 {
     const uint64_t current = (uint64_t)bounds.initial_bytes + window->extra_bytes;
-    const uint64_t now_ms = core_now_ms(worker);
+    const uint64_t now_ms = worker_now_ms(worker);
 
     if (current >= bounds.max_bytes)
         return 0;

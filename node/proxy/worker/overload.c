@@ -82,7 +82,8 @@ void overload_sweep(struct worker *worker)
     struct overload *overload = &worker->overload;
     const uint64_t memory_bytes = worker->memory_limit.memory_bytes;
 
-    if (overload->memory_used_bytes == NULL || memory_bytes == 0 || worker->serving == NULL)
+    if (overload->memory_used_bytes == NULL || memory_bytes == 0 ||
+        worker->worker_config == NULL)
         return;
     uint64_t used_bytes = overload->memory_used_bytes();
     uint64_t share = used_bytes / (memory_bytes / GW_SHARE_ALL + 1);

@@ -49,7 +49,7 @@ void pause_measure(struct worker *worker, uint64_t now_ms)
         return;
     uv_update_time(&worker->uv);
     /* By the loop's clock, which may be coarse: later attempts must not overlap it. */
-    pause->ended_ms = core_now_ms(worker);
+    pause->ended_ms = worker_now_ms(worker);
     const unsigned slot = pause->count++ % PAUSE_HISTORY;
     pause->history[slot].ended_ms = pause->ended_ms;
     pause->history[slot].length_ms = gap_ms - busy_ms;
@@ -77,7 +77,7 @@ static bool defers_timers(struct loop *loop, uint64_t late_ms)
     struct worker *worker = container_of(loop, struct worker, loop);
     struct pause *pause = &worker->pause;
 
-    pause_check(worker, pause, core_now_ms(worker));
+    pause_check(worker, pause, worker_now_ms(worker));
     pause->has_deferred = late_ms >= LATE_MS && !pause->has_deferred;
     return pause->has_deferred;
 }
@@ -107,5 +107,5 @@ void pause_turn(struct worker *worker, uint64_t now_ms)
     if (is_active && !wheel_is_armed(&pause->tick))
         loop_start_timer(&worker->loop, &pause->tick, TICK_MS);
     pause->alive_ms = now_ms;
-    pause->limit_ms = now_ms + (is_active ? TICK_MS : CORE_SWEEP_MS) + SLACK_MS;
+    pause->limit_ms = now_ms + (is_active ? TICK_MS : WORKER_SWEEP_MS) + SLACK_MS;
 }

@@ -13,7 +13,7 @@ const struct reason_text *reason_text(enum reason reason)
     return &texts[reason];
 }
 
-enum reason reason_from_word(const char *word)
+enum reason reason_from_name(const char *word)
 {
     for (unsigned i = 1; i < REASON_COUNT; i++)
         if (slice_equal(texts[i].word, slice_from_string(word)))

@@ -77,7 +77,7 @@ struct reason_text {
 /* Returns the status, code and description of a reason. */
 const struct reason_text *reason_text(enum reason reason);
 /* Looks up a code that a parser returned. An unknown code gives BAD_REQUEST. */
-enum reason reason_from_word(const char *word);
+enum reason reason_from_name(const char *word);
 /* Whether the client itself is rejected, whatever it requests. */
 static inline bool reason_shuts_out(enum reason reason)
 {

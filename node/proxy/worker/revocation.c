@@ -3,7 +3,7 @@
 
 #include "node/proxy/worker/worker_internal.h"
 
-struct slice revocation_word(enum revocation_cause cause)
+struct slice revocation_name(enum revocation_cause cause)
 {
     static const char *const words[] = {
 #define X(name, word) [REVOCATION_##name] = word,
@@ -23,7 +23,7 @@ void revocation_schedule(struct worker *worker)
         return;
     if (at_ms < revocation->rested_ms)
         at_ms = revocation->rested_ms;
-    const uint64_t now_ms = core_now_ms(worker);
+    const uint64_t now_ms = worker_now_ms(worker);
     loop_start_timer(&worker->loop, &revocation->timer,
                      at_ms > now_ms ? at_ms - now_ms : 0);
 }
@@ -32,12 +32,12 @@ void revocation_request_scan(struct worker *worker)
 {
     if (worker->revocation.changed_ms != UINT64_MAX)
         return;
-    worker->revocation.changed_ms = core_now_ms(worker);
+    worker->revocation.changed_ms = worker_now_ms(worker);
     revocation_schedule(worker);
 }
 
 void revocation_sweep(struct worker *worker)
 {
-    if (worker->revocation.expiry_wall_ms <= core_wall_ms(worker))
+    if (worker->revocation.expiry_wall_ms <= worker_wall_ms(worker))
         revocation_request_scan(worker);
 }

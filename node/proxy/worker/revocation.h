@@ -86,6 +86,6 @@ static inline bool revocation_closes(const struct revocation_mark *mark)
     return mark->cause != REVOCATION_NONE && mark->cause != REVOCATION_BANNED;
 }
 
-struct slice revocation_word(enum revocation_cause cause);
+struct slice revocation_name(enum revocation_cause cause);
 
 #endif

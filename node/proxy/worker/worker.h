@@ -11,7 +11,7 @@
 #include "node/runtime_config/runtime_config.h"
 
 struct access_log;
-struct banned;
+struct ban_set;
 struct recent_errors;
 struct shared_counters;
 struct spans;
@@ -25,11 +25,11 @@ struct worker_options {
     struct shared_counters
         *shared_counters;          /* one per node; NULL: the worker creates its own */
     struct access_log *access_log; /* has a writer of this number; NULL: none */
-    struct recent_errors *recall;  /* borrowed; NULL: errors are not recorded */
-    struct spans *spans;           /* borrowed; NULL: spans are not exported */
-    struct slice node_name;        /* copied; in request ids */
-    uint64_t descriptors;          /* the process's limit, mostly for sockets; 0: none */
-    uint64_t memory_bytes;         /* the node's limit, partly for buffers; 0: none */
+    struct recent_errors *recent_errors; /* borrowed; NULL: errors are not recorded */
+    struct spans *spans;                 /* borrowed; NULL: spans are not exported */
+    struct slice node_name;              /* copied; in request ids */
+    uint64_t descriptors;  /* the process's limit, mostly for sockets; 0: none */
+    uint64_t memory_bytes; /* the node's limit, partly for buffers; 0: none */
     uint64_t (*memory_used_bytes)(void); /* called on any thread; NULL: not known */
 };
 
@@ -73,7 +73,7 @@ void worker_drain(struct worker *worker, uint32_t delay_ms, uint32_t wait_ms);
  * soon as its last client is gone, even within the delay. */
 void worker_hand_over(struct worker *worker, uint32_t delay_ms, uint32_t wait_ms);
 /* Thread-safe. Sets the banned addresses and adds a reference to them; NULL: none. */
-void worker_ban(struct worker *worker, struct banned *banned);
+void worker_ban(struct worker *worker, struct ban_set *banned);
 /* Thread-safe. Sets the number of workers that share the node's limits, from the next
  * publish on. */
 void worker_count_set(struct worker *worker, unsigned count);
@@ -83,8 +83,8 @@ uint64_t worker_turned_ms(const struct worker *worker);
 struct worker_load {
     uint64_t in_flight;    /* requests and proxied TCP connections */
     uint64_t begun;        /* since it started */
-    uint64_t turned_away;  /* of those, rejected with a 4xx before any Service */
-    uint64_t answered;     /* HTTP requests completed since it started */
+    uint64_t rejected;     /* of those, rejected with a 4xx before any Service */
+    uint64_t responded;    /* HTTP requests completed since it started */
     uint64_t failed;       /* of those, 5xx or aborted */
     uint64_t lag_ms;       /* the loop's highest lag in the last second */
     uint64_t processor_us; /* the thread's CPU time */

@@ -43,13 +43,13 @@ struct spans;
 
 /* The buffer for rewritten headers: a Listener's largest limit, plus what the gateway adds.
  */
-#define CORE_HEAD_BYTES ((size_t)128 << 10)
-#define CORE_SWEEP_MS   1000u
+#define WORKER_HEAD_BYTES ((size_t)128 << 10)
+#define WORKER_SWEEP_MS   1000u
 
 /* Figures for worker_load(). The worker writes them, and any thread may read them. */
 struct worker_published {
     _Atomic uint64_t turned_ms; /* when the loop last turned */
-    _Atomic uint64_t in_flight, begun, turned_away, lag_ms, buffers, answered, failed;
+    _Atomic uint64_t in_flight, begun, rejected, lag_ms, buffers, responded, failed;
 };
 
 /* See upstream/connection_pool.h. */
@@ -67,7 +67,7 @@ struct worker_pool_state {
 
 /* Requests that wait for a slot or a connection. See forward/bulkhead_queue.h. */
 struct worker_queues {
-    struct table route_bulkheads;    /* route -> struct route_gate (worker_config.c) */
+    struct table route_bulkheads;    /* route -> struct route_bulkhead (worker_config.c) */
     struct list_link ready;          /* exchanges that have waited and may go on */
     struct list_link bulkheads;      /* those at which requests of this worker wait */
     struct list_link for_connection; /* exchanges, see forward/endpoint_wait.h */
@@ -90,7 +90,7 @@ struct worker_h2_server {
 struct worker_h2_client {
     struct list_link conns;
     struct list_link flushes; /* connections with something to send */
-    struct list_link news;    /* streams with an event to deliver */
+    struct list_link pending; /* streams with an event to deliver */
     nghttp2_session_callbacks *callbacks;
     nghttp2_option *option;
     struct upstream_h2 *free_conns;
@@ -124,7 +124,7 @@ struct worker {
     _Atomic unsigned next_count; /* `count` from the next publish on */
     _Atomic bool is_on_leave;    /* see worker_leave() */
     struct zone_waiter waker;    /* other workers wake this one through it */
-    atomic_bool is_called;       /* one has done so */
+    atomic_bool is_woken;        /* one has done so */
 
     /* The thread and its loop. */
     unsigned number;
@@ -145,10 +145,10 @@ struct worker {
     bool is_stopping;
 
     /* The configuration, and state of the whole node. */
-    struct worker_config *serving;               /* the newest; NULL before the first */
+    struct worker_config *worker_config;         /* the newest; NULL before the first */
     struct health_state *health_state;           /* borrowed; NULL before the first, too */
     struct health_state_shard *outcomes;         /* of attempts; NULL: out of memory */
-    struct banned *banned;                       /* shared; NULL: no client is banned */
+    struct ban_set *banned;                      /* shared; NULL: no client is banned */
     struct shared_counters *shared_counters;     /* of all workers; borrowed */
     struct shared_counters *own_shared_counters; /* owned, if worker_start() got none */
 
@@ -158,7 +158,7 @@ struct worker {
     struct conn_tls_state tls;
     struct h2_memory h2_memory;
     struct head_reader_head *request, *response; /* scratch space of the parsers */
-    char *head; /* scratch space of CORE_HEAD_BYTES for writing headers */
+    char *head; /* scratch space of WORKER_HEAD_BYTES for writing headers */
     struct http_date date;
 
     /* Limits and overload. */
@@ -173,12 +173,12 @@ struct worker {
     struct list_link clients;
     unsigned client_count;
     struct client *free_clients;
-    struct conn_limit_place *free_conn_limit_places;
+    struct conn_limit_slot *free_conn_limit_slots;
     struct worker_h2_server h2_server;
 
     /* Requests. */
     unsigned exchange_count;
-    unsigned guest_count;      /* of those, the ones that other gateways relay here */
+    unsigned relayed_in_count; /* of those, the ones that other gateways relay here */
     unsigned surplus_count;    /* and the ones that are relayed instead of being shed */
     unsigned background_count; /* subrequests that no exchange waits for */
     uint64_t surplus_from_ms;  /* other gateways were full: none is relayed before this */
@@ -212,16 +212,16 @@ struct worker {
     struct revocation revocation;
 };
 
-static inline uint64_t core_now_ms(const struct worker *worker)
+static inline uint64_t worker_now_ms(const struct worker *worker)
 {
     return uv_now(&worker->uv);
 }
-static inline uint64_t core_wall_ms(const struct worker *worker)
+static inline uint64_t worker_wall_ms(const struct worker *worker)
 {
     return uv_now(&worker->uv) + worker->wall_offset_ms;
 }
 /* `ms` from now; 0: never. */
-static inline uint64_t core_after(const struct worker *worker, uint64_t ms)
+static inline uint64_t worker_deadline_after(const struct worker *worker, uint64_t ms)
 {
     return ms == 0 ? UINT64_MAX : uv_now(&worker->uv) + ms;
 }

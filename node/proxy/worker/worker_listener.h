@@ -8,8 +8,8 @@
 
 struct worker_listener {
     struct worker *worker;
-    struct worker_config *serving;                /* pinned; the newest that has it */
-    const struct runtime_config_listener *config; /* in `serving` */
+    struct worker_config *worker_config;          /* pinned; the newest that has it */
+    const struct runtime_config_listener *config; /* in `worker_config` */
     bool is_closing; /* it accepts no more, and asks its clients to close */
     uint16_t port;
     char name[64];

@@ -164,7 +164,7 @@ void worker_metrics_request(struct worker_metrics *counts, struct route_counts *
                             enum http_method method, unsigned status, uint64_t duration_us,
                             uint64_t request_bytes, uint64_t response_bytes)
 {
-    counts->answered++;
+    counts->responded++;
     counts->failed += status >= 500 || status == 0;
     if (route->last.cell == NULL || route->last.status != status ||
         route->last.method != method) {
@@ -232,7 +232,7 @@ void worker_metrics_tunnel(struct worker_metrics *counts, struct route_counts *r
     metric_add(route->tunnels_active, begins ? 1 : UINT64_MAX);
 }
 
-struct slice outcome_word(enum outcome outcome)
+struct slice outcome_name(enum outcome outcome)
 {
     static const char *const words[OUTCOME_COUNT] = {
         [OUTCOME_SUCCESS] = "success",     [OUTCOME_ERROR_STATUS] = "error_status",
@@ -253,7 +253,7 @@ void worker_metrics_attempt(struct worker_metrics *counts, struct endpoint_count
         if (counts->endpoint_label)
             metric_label(&labels, "endpoint", name);
         metric_label(&labels, "region", region);
-        metric_label(&labels, "outcome", outcome_word(outcome));
+        metric_label(&labels, "outcome", outcome_name(outcome));
         endpoint->outcomes[outcome] =
             metrics_counter(counts->metrics, "gw_upstream_requests_total",
                             "Upstream attempts, by outcome. The endpoint label is absent "
@@ -565,7 +565,7 @@ void worker_metrics_relay(struct worker_metrics *counts, enum relay_count what)
                             [RELAY_IN] = {"in", "asked"},
                             [RELAY_OUT_NO_GATEWAY] = {"out", "no_gateway"},
                             [RELAY_OUT_UNREACHABLE] = {"out", "unreachable"},
-                            [RELAY_IN_NO_ROOM] = {"in", "no_room"},
+                            [RELAY_IN_NO_CAPACITY] = {"in", "no_room"},
                             [RELAY_IN_UNKNOWN] = {"in", "unknown_service"}};
     if (counts->relays[what] == NULL) {
         bool is_refused = what >= RELAY_OUT_NO_GATEWAY;

@@ -47,7 +47,7 @@ enum outcome {
 };
 
 /* The label of an outcome, such as "connect_failure". */
-struct slice outcome_word(enum outcome outcome);
+struct slice outcome_name(enum outcome outcome);
 
 /* The metrics of one endpoint. */
 struct endpoint_counts {
@@ -99,7 +99,7 @@ enum relay_count {
     RELAY_IN,
     RELAY_OUT_NO_GATEWAY, /* from here on: refused */
     RELAY_OUT_UNREACHABLE,
-    RELAY_IN_NO_ROOM,
+    RELAY_IN_NO_CAPACITY,
     RELAY_IN_UNKNOWN,
     RELAY_COUNT
 };
@@ -115,7 +115,7 @@ struct worker_metrics {
     struct route_counts *unmatched; /* no route: "_none" */
     struct metric_cell *h2_excesses[H2_EXCESS_COUNT];
     struct metric_cell *relays[RELAY_COUNT];
-    uint64_t answered, failed; /* request totals; failed: 5xx or aborted */
+    uint64_t responded, failed; /* request totals; failed: 5xx or aborted */
 };
 
 /* False: out of memory. */

@@ -26,7 +26,7 @@ typedef bool (*simulation_fn)(struct quota_run *run);
 static const struct {
     const char *name;
     simulation_fn run;
-    const char *plants[9];
+    const char *injected_bugs[9];
 } simulations[] = {
     {"parts",
      quota_run,
@@ -70,8 +70,8 @@ static uint64_t number(const char *text)
 }
 
 /* In a process of its own: a plant is known once. 0: not found. */
-static uint64_t find_plant(simulation_fn simulate, const char *name, uint64_t seeds,
-                           uint64_t seconds)
+static uint64_t find_injected_bug(simulation_fn simulate, const char *name, uint64_t seeds,
+                                  uint64_t seconds)
 {
     int status;
     pid_t child = fork();
@@ -100,11 +100,11 @@ int main(int argc, char **argv)
 {
     uint64_t first = 1, seeds = 200, seconds = 120, failed = 0, passed = 0;
     double admitted = 0, offered = 0, worst = 1;
-    bool with_plants = false, is_verbose = false;
+    bool with_injected_bugs = false, is_verbose = false;
 
     for (int i = 1; i < argc; i++) {
         if (strcmp(argv[i], "--plants") == 0)
-            with_plants = true;
+            with_injected_bugs = true;
         else if (strcmp(argv[i], "--verbose") == 0)
             is_verbose = true;
         else if (strcmp(argv[i], "--only") == 0 && i + 1 < argc)
@@ -118,11 +118,11 @@ int main(int argc, char **argv)
         else
             number(NULL);
     }
-    for (size_t i = 0; with_plants && i < SIMULATIONS; i++) {
-        for (const char *const *plant = simulations[i].plants;
-             is_chosen(i) && *plant != NULL; plant++) {
+    for (size_t i = 0; with_injected_bugs && i < SIMULATIONS; i++) {
+        for (const char *const *injected_bug = simulations[i].injected_bugs;
+             is_chosen(i) && *injected_bug != NULL; injected_bug++) {
             fflush(stdout);
-            if (find_plant(simulations[i].run, *plant, 400, seconds))
+            if (find_injected_bug(simulations[i].run, *injected_bug, 400, seconds))
                 passed++;
             else
                 failed++;

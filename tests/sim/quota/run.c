@@ -152,7 +152,7 @@ static uint32_t members_of(const struct world *world, struct quota_node nodes[NO
 static void node_see(struct world *world, unsigned i)
 {
     struct node *node = &world->nodes[i];
-    const struct quota_seat *seat = quota_seat_of(&world->log, i + 1);
+    const struct quota_member *seat = quota_member_of(&world->log, i + 1);
     struct quota_node nodes[NODES];
     const uint32_t count = members_of(world, nodes);
 
@@ -227,18 +227,19 @@ static void take_ask(struct world *world, const struct letter *letter)
                             .from = letter->to,
                             .to = letter->from,
                             .asked_ms = letter->asked_ms};
-    struct quota_lease_request pleas[NODES];
+    struct quota_lease_request floor_requests[NODES];
     uint64_t now_ms = boot_ms(world, node);
 
     if (!quota_owner_ask(node->owner, &letter->ask, now_ms, &answer.grant))
         return;
     send(world, &answer);
-    uint32_t count = quota_owner_pleas(node->owner, KEY, now_ms, pleas, NODES);
+    uint32_t count =
+        quota_owner_floor_requests(node->owner, KEY, now_ms, floor_requests, NODES);
     for (uint32_t i = 0; i < count; i++)
         send(world, &(struct letter){.type = LEASE_REQUEST,
                                      .from = letter->to,
-                                     .to = (unsigned)pleas[i].node - 1,
-                                     .ask = pleas[i].ask});
+                                     .to = (unsigned)floor_requests[i].node - 1,
+                                     .ask = floor_requests[i].ask});
 }
 
 static void take(struct world *world, struct letter *letter)
@@ -254,7 +255,7 @@ static void take(struct world *world, struct letter *letter)
         quota_client_granted(node->asker, &letter->grant, letter->asked_ms, now_ms);
         break;
     case LEASE_REQUEST:
-        quota_client_pleaded(node->asker, &letter->ask, now_ms);
+        quota_client_lend_floor(node->asker, &letter->ask, now_ms);
         break;
     case PING:
         if (letter->to != world->leader)
@@ -420,7 +421,7 @@ static void active_alerts(struct world *world)
 static bool call(struct world *world, struct node *node, bool *ret_is_hopeful)
 {
     uint64_t now_ns = boot_ms(world, node) * 1000000;
-    struct rate_answer answer =
+    struct rate_decision answer =
         quota_table_ask(&node->table, &world->rule, KEY, 1, now_ns, ret_is_hopeful);
 
     if (!answer.is_admitted ||
@@ -481,7 +482,7 @@ static bool check_shares(struct world *world)
 
     for (unsigned i = 0; i < world->count; i++) {
         const struct node *node = &world->nodes[i];
-        const struct quota_seat *seat = quota_seat_of(&node->record, i + 1);
+        const struct quota_member *seat = quota_member_of(&node->record, i + 1);
         if (!node->is_up)
             continue;
         if (seat == NULL || node->record.version != world->log.version ||

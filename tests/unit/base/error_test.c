@@ -36,9 +36,9 @@ static void words_lead_back_to_their_results(void **state)
     (void)state;
     for (unsigned i = 0; i < GW_RESULT_COUNT; i++) {
         enum result result = (enum result)i;
-        assert_int_equal(result_from_word(slice_from_string(result_word(result))), result);
+        assert_int_equal(result_from_name(slice_from_string(result_name(result))), result);
     }
-    assert_int_equal(result_from_word(SLICE("nonsense")), GW_FAILED);
+    assert_int_equal(result_from_name(SLICE("nonsense")), GW_FAILED);
     assert_int_equal(result_http_status(GW_NO_QUORUM), 503);
     assert_int_equal(result_exit_code(GW_NO_QUORUM), 6);
     assert_string_equal(result_text((enum result)999), "failed");

@@ -54,13 +54,13 @@ static void json_is_taken_and_nothing_else(void **state)
                                       "{\"a\" 1}",
                                       "// a\n1",
                                       NULL};
-    struct scan_value value;
+    struct json_scan_value value;
     (void)state;
     for (int i = 0; good[i] != NULL; i++)
-        if (!scan_text(slice_from_string(good[i]), &value))
+        if (!json_scan_text(slice_from_string(good[i]), &value))
             fail_msg("refused: %s", good[i]);
     for (int i = 0; bad[i] != NULL; i++)
-        if (scan_text(slice_from_string(bad[i]), &value))
+        if (json_scan_text(slice_from_string(bad[i]), &value))
             fail_msg("taken: %s", bad[i]);
 }
 
@@ -68,42 +68,42 @@ static void every_cut_is_refused(void **state)
 {
     const struct slice whole =
         SLICE("{\"a\\n\":[1.5e3,true,{\"b\":\"\\ud83d\\ude00\"}],\"c\":-2}");
-    struct scan_value value;
+    struct json_scan_value value;
     (void)state;
     for (size_t size = 0; size < whole.size; size++) {
         char *cut = malloc(size + 1); /* for the sanitizer */
         memcpy(cut, whole.data, size);
-        assert_false(scan_text(slice_of(cut, size), &value));
+        assert_false(json_scan_text(slice_of(cut, size), &value));
         free(cut);
     }
-    assert_true(scan_text(whole, &value));
+    assert_true(json_scan_text(whole, &value));
 }
 
 static void members_come_one_by_one(void **state)
 {
-    struct scan_value value, name, part;
+    struct json_scan_value value, name, part;
     struct arena arena;
     (void)state;
     arena_init(&arena, 0, 0);
-    assert_true(scan_text(
+    assert_true(json_scan_text(
         SLICE(" { \"a\\/b\" : \"x\\u00e9\\ud83d\\ude00\\n\" , \"list\":[ 1 , \"two\"]}"),
         &value));
-    assert_int_equal(value.type, SCAN_OBJECT);
+    assert_int_equal(value.type, JSON_SCAN_OBJECT);
     struct slice rest = value.text;
-    assert_true(scan_member(&rest, &name, &part));
-    assert_true(slice_equal(scan_string(&name, &arena), SLICE("a/b")));
+    assert_true(json_scan_member(&rest, &name, &part));
+    assert_true(slice_equal(json_scan_string(&name, &arena), SLICE("a/b")));
     assert_true(
-        slice_equal(scan_string(&part, &arena), SLICE("x\xc3\xa9\xf0\x9f\x98\x80\n")));
-    assert_true(scan_member(&rest, &name, &part));
+        slice_equal(json_scan_string(&part, &arena), SLICE("x\xc3\xa9\xf0\x9f\x98\x80\n")));
+    assert_true(json_scan_member(&rest, &name, &part));
     assert_true(slice_equal(name.text, SLICE("list")));
-    assert_int_equal(part.type, SCAN_ARRAY);
+    assert_int_equal(part.type, JSON_SCAN_ARRAY);
     struct slice items = part.text;
-    assert_true(scan_item(&items, &value));
+    assert_true(json_scan_item(&items, &value));
     assert_true(slice_equal(value.text, SLICE("1")));
-    assert_true(scan_item(&items, &value));
+    assert_true(json_scan_item(&items, &value));
     assert_true(slice_equal(value.text, SLICE("two")));
-    assert_false(scan_item(&items, &value));
-    assert_false(scan_member(&rest, &name, &part));
+    assert_false(json_scan_item(&items, &value));
+    assert_false(json_scan_member(&rest, &name, &part));
     arena_deinit(&arena);
 }
 

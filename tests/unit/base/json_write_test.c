@@ -9,7 +9,7 @@
 #include <cmocka.h>
 
 static struct buffer buffer;
-static struct emit emit;
+static struct json_writer writer;
 
 static void expect(const char *json)
 {
@@ -21,8 +21,8 @@ static void expect(const char *json)
 
 static void expect_text(struct slice value, const char *json)
 {
-    emit_init(&emit, &buffer, false);
-    emit_string(&emit, value);
+    json_writer_init(&writer, &buffer, false);
+    json_write_string(&writer, value);
     expect(json);
 }
 
@@ -57,24 +57,24 @@ static void bytes_that_are_no_utf_8_become_the_replacement_character(void **stat
 static void commas_and_nesting_are_its_business(void **state)
 {
     (void)state;
-    emit_init(&emit, &buffer, false);
-    emit_object(&emit);
-    emit_key(&emit, "a");
-    emit_array(&emit);
-    emit_u64(&emit, UINT64_MAX);
-    emit_i64(&emit, INT64_MIN);
-    emit_object(&emit);
-    emit_object_end(&emit);
-    emit_array_end(&emit);
-    emit_key(&emit, "b");
-    emit_bool(&emit, true);
-    emit_key(&emit, "c\n");
-    emit_cstring(&emit, NULL);
-    emit_key(&emit, "d");
-    emit_u64_string(&emit, 4182);
-    emit_key(&emit, "e");
-    emit_raw(&emit, SLICE("[1]"));
-    emit_object_end(&emit);
+    json_writer_init(&writer, &buffer, false);
+    json_write_object(&writer);
+    json_write_key(&writer, "a");
+    json_write_array(&writer);
+    json_write_u64(&writer, UINT64_MAX);
+    json_write_i64(&writer, INT64_MIN);
+    json_write_object(&writer);
+    json_write_object_end(&writer);
+    json_write_array_end(&writer);
+    json_write_key(&writer, "b");
+    json_write_bool(&writer, true);
+    json_write_key(&writer, "c\n");
+    json_write_cstring(&writer, NULL);
+    json_write_key(&writer, "d");
+    json_write_u64_string(&writer, 4182);
+    json_write_key(&writer, "e");
+    json_write_raw(&writer, SLICE("[1]"));
+    json_write_object_end(&writer);
     expect("{\"a\":[18446744073709551615,-9223372036854775808,{}],\"b\":true,\"c\\n\":null,"
            "\"d\":\"4182\",\"e\":[1]}");
 }
@@ -82,32 +82,32 @@ static void commas_and_nesting_are_its_business(void **state)
 static void pretty_output_is_indented(void **state)
 {
     (void)state;
-    emit_init(&emit, &buffer, true);
-    emit_object(&emit);
-    emit_key(&emit, "a");
-    emit_array(&emit);
-    emit_u64(&emit, 1);
-    emit_u64(&emit, 2);
-    emit_array_end(&emit);
-    emit_key(&emit, "b");
-    emit_array(&emit);
-    emit_array_end(&emit);
-    emit_object_end(&emit);
+    json_writer_init(&writer, &buffer, true);
+    json_write_object(&writer);
+    json_write_key(&writer, "a");
+    json_write_array(&writer);
+    json_write_u64(&writer, 1);
+    json_write_u64(&writer, 2);
+    json_write_array_end(&writer);
+    json_write_key(&writer, "b");
+    json_write_array(&writer);
+    json_write_array_end(&writer);
+    json_write_object_end(&writer);
     expect("{\n  \"a\": [\n    1,\n    2\n  ],\n  \"b\": []\n}");
 }
 
 static void too_deep_fails_and_stays_in_bounds(void **state)
 {
     (void)state;
-    emit_init(&emit, &buffer, false);
-    for (int i = 0; i < EMIT_DEPTH; i++)
-        emit_array(&emit);
+    json_writer_init(&writer, &buffer, false);
+    for (int i = 0; i < JSON_WRITER_DEPTH; i++)
+        json_write_array(&writer);
     assert_false(buffer.failed);
     for (int i = 0; i < 1000; i++)
-        emit_array(&emit);
+        json_write_array(&writer);
     assert_true(buffer.failed);
     for (int i = 0; i < 2000; i++)
-        emit_array_end(&emit);
+        json_write_array_end(&writer);
     buffer_reset(&buffer);
 }
 

@@ -47,7 +47,7 @@ static void expect(const char *path, enum node_file_use use, enum result wanted,
     err = ERROR_NONE;
     const enum result result = node_file_check(path, use, &err);
     if (result != wanted || strstr(err.text, cause) == NULL)
-        fail_msg("%s: %s: %s", path, result_word(result), err.text);
+        fail_msg("%s: %s: %s", path, result_name(result), err.text);
 }
 
 static void a_public_file_is_served(void **state)

@@ -87,7 +87,7 @@ static void another_compressor_continues_a_flushed_stream(void **state)
         gzip_begin(gzips[i % 2], 6, position);
         size += pack(gzips[i % 2], SLICE("data: 1\n\n"), i < 9 ? GZIP_FLUSH : GZIP_FINISH,
                      packed + size, 7);
-        position = gzip_tell(gzips[i % 2]);
+        position = gzip_get_position(gzips[i % 2]);
     }
     assert_int_equal(unpack(size), 90); /* which checks the CRC and the size */
     assert_memory_equal(unpacked + 81, "data: 1\n\n", 9);

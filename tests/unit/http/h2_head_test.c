@@ -304,20 +304,21 @@ static void an_answers_head_becomes_fields(void **state)
     unsigned status;
     (void)state;
     assert_int_equal(
-        h2_head_of_answer(text("HTTP/1.1 200 OK\r\nServer:  a b \r\nX-Empty: \r\n"
-                               "Transfer-Encoding: chunked\r\nconnection: close\r\n"
-                               "keep-alive: 1\r\nte: trailers\r\n\r\n"),
-                          out, 8, &status),
+        h2_head_of_response(text("HTTP/1.1 200 OK\r\nServer:  a b \r\nX-Empty: \r\n"
+                                 "Transfer-Encoding: chunked\r\nconnection: close\r\n"
+                                 "keep-alive: 1\r\nte: trailers\r\n\r\n"),
+                            out, 8, &status),
         3);
     assert_int_equal(status, 200);
     expect(0, ":status", "200");
     expect(1, "server", "a b");
     expect(2, "x-empty", "");
-    assert_int_equal(h2_head_of_answer(text("HTTP/1.1 299 \r\n\r\n"), out, 8, &status), 1);
+    assert_int_equal(h2_head_of_response(text("HTTP/1.1 299 \r\n\r\n"), out, 8, &status),
+                     1);
     assert_int_equal(status, 299);
-    assert_int_equal(h2_head_of_answer(text("HTTP/1.1 200 OK\r\na: 1\r\nb: 1\r\nc: 1\r\n"
-                                            "d: 1\r\ne: 1\r\n\r\n"),
-                                       out, 5, &status),
+    assert_int_equal(h2_head_of_response(text("HTTP/1.1 200 OK\r\na: 1\r\nb: 1\r\nc: 1\r\n"
+                                              "d: 1\r\ne: 1\r\n\r\n"),
+                                         out, 5, &status),
                      0);
 }
 

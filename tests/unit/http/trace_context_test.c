@@ -87,17 +87,17 @@ static void the_id_decides_alike_everywhere(void **state)
 
     (void)state;
     assert_true(trace_context_parse(SLICE("00-" TRACE "-" SPAN "-01"), &context));
-    assert_true(trace_context_chance(&context) == UINT64_C(0xce929d0e0e4736));
+    assert_true(trace_context_randomness(&context) == UINT64_C(0xce929d0e0e4736));
     for (uint64_t i = 0; i < 10000; i++) {
         uint64_t chance = (UINT64_C(1) << 56) / 10000 * i;
-        bool is_in = trace_chance_is_within(chance, 500);
+        bool is_in = trace_randomness_is_within(chance, 500);
         in += is_in;
         /* Who is within a small share is within each larger one. */
-        assert_true(!is_in || trace_chance_is_within(chance, 600));
+        assert_true(!is_in || trace_randomness_is_within(chance, 600));
     }
     assert_in_range(in, 499, 501);
-    assert_false(trace_chance_is_within((UINT64_C(1) << 56) - 1, 0));
-    assert_true(trace_chance_is_within(0, 10000));
+    assert_false(trace_randomness_is_within((UINT64_C(1) << 56) - 1, 0));
+    assert_true(trace_randomness_is_within(0, 10000));
 }
 
 int main(void)

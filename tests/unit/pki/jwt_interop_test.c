@@ -132,7 +132,8 @@ static void nested_claims_are_found_and_a_literal_name_wins(void **state)
         ":\"long\"},\"my\":{\"app\":{\"role\":\"short\",\"other\":\"short\"}}}}");
     (void)state;
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
-        const struct scan_value *value = jwt_claim(&jwt, slice_from_string(cases[i][0]));
+        const struct json_scan_value *value =
+            jwt_claim(&jwt, slice_from_string(cases[i][0]));
         if ((value == NULL) != (cases[i][1] == NULL) ||
             (value != NULL &&
              !slice_equal(jwt_text(value, ',', &arena), slice_from_string(cases[i][1]))))

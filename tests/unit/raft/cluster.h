@@ -41,7 +41,7 @@ struct cluster_node {
     unsigned replies;
     enum result last_result;
     uint64_t last_index, last_number;
-    struct store_answer last_answer;
+    struct store_apply_result last_answer;
     unsigned dumps_wanted;
     struct dump_source *dumps[NODES + 1]; /* by peer */
     size_t chunk_bytes, piece_bytes;      /* of dumps; 0: the product's */

@@ -11,7 +11,7 @@ struct machine {
     struct txn *txn;
     struct fsm fsm;
     uint64_t index;
-    struct store_answer answer;
+    struct store_apply_result answer;
     struct command_detail detail;
     char *bytes;
 };

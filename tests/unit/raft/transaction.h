@@ -21,7 +21,7 @@ static inline void transact(struct txn *txn, uint64_t index,
     const struct command_header header = {
         .number = COMMAND_TRANSACTION, .stamp_ms = 100, .actor = SLICE("ann")};
     struct record_state state;
-    struct store_answer answer;
+    struct store_apply_result answer;
     struct buffer command;
 
     assert_int_equal(record_state_get(txn, &state), GW_OK);

@@ -19,7 +19,7 @@
 
 struct tag {
     char name[64];
-    struct observer_word word;
+    struct observer_decision word;
     struct observer_probe probe; /* number 0: none since it was taken */
     uint64_t asked_ms;
     unsigned refs;
@@ -74,7 +74,7 @@ static void hook_close(void *owner, void *tag)
     ((struct tag *)tag)->refs--;
 }
 
-static void hook_say(void *owner, void *tag, const struct observer_word *word)
+static void hook_say(void *owner, void *tag, const struct observer_decision *word)
 {
     (void)owner;
     ((struct tag *)tag)->word = *word;
@@ -182,11 +182,11 @@ static inline void calls(struct cast *c, const char *name, uint32_t good, uint32
                          uint64_t client)
 {
     observer_hear(c->observer,
-                  &(struct observer_news){.name = slice_from_string(name),
-                                          .good = good,
-                                          .bad = bad,
-                                          .client = client,
-                                          .well = good > 0 ? client : 0},
+                  &(struct observer_outcomes){.name = slice_from_string(name),
+                                              .good = good,
+                                              .bad = bad,
+                                              .client = client,
+                                              .well = good > 0 ? client : 0},
                   &c->time);
 }
 
@@ -194,10 +194,10 @@ static inline void calls(struct cast *c, const char *name, uint32_t good, uint32
 static inline void errors(struct cast *c, const char *name, uint32_t count, uint64_t client)
 {
     observer_hear(c->observer,
-                  &(struct observer_news){.name = slice_from_string(name),
-                                          .bad = count,
-                                          .client = client,
-                                          .kind = FAILURE_REQUEST},
+                  &(struct observer_outcomes){.name = slice_from_string(name),
+                                              .bad = count,
+                                              .client = client,
+                                              .kind = FAILURE_REQUEST},
                   &c->time);
 }
 

@@ -7,12 +7,12 @@
 
 struct tag {
     struct key *key; /* the test's own record of the key; may be NULL */
-    struct observer_word word;
+    struct observer_decision word;
     struct observer_probe probe; /* number 0: none is wanted */
     uint64_t asked_ms;
 };
 
-static void hook_say(void *owner, void *tag, const struct observer_word *word)
+static void hook_say(void *owner, void *tag, const struct observer_decision *word)
 {
     (void)owner;
     ((struct tag *)tag)->word = *word;

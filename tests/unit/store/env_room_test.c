@@ -112,7 +112,7 @@ static void no_room_is_told_and_leaves_nothing_behind(void **state)
     for (unsigned i = 0; i < 2; i++) {
         fails_with = errors[i];
         assert_int_equal(write_some(*state, "route/a"), GW_DISK_LOW);
-        assert_int_equal(env_prove(((struct scratch *)*state)->env), GW_DISK_LOW);
+        assert_int_equal(env_probe_write(((struct scratch *)*state)->env), GW_DISK_LOW);
         fails_with = 0;
         assert_false(has(*state, "route/a"));
     }
@@ -147,9 +147,9 @@ static void with_room_again_all_goes_on(void **state)
     sync_fails = ENOSPC;
     assert_int_equal(write_some(s, "route/lost"), GW_DISK_LOW);
     assert_int_equal(env_sync(s->env), GW_DISK_LOW);
-    assert_int_equal(env_prove(s->env), GW_DISK_LOW);
+    assert_int_equal(env_probe_write(s->env), GW_DISK_LOW);
     sync_fails = 0;
-    assert_int_equal(env_prove(s->env), GW_OK);
+    assert_int_equal(env_probe_write(s->env), GW_OK);
     assert_true(has(s, "route/before"));
     assert_false(has(s, "route/lost"));
     assert_int_equal(write_some(s, "route/after"), GW_OK);
@@ -208,7 +208,7 @@ static void a_store_without_room_halts_and_another_goes_on(void **state)
     fails_with = 0;
     assert_int_equal(vote(store, 5), GW_HALTED); /* never again by this one */
     store_close(store);
-    assert_int_equal(env_prove(s->env), GW_OK);
+    assert_int_equal(env_probe_write(s->env), GW_OK);
     store = open_store(s);
     assert_int_equal(term_of(store), 3);
     assert_int_equal(vote(store, 6), GW_OK);

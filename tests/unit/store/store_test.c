@@ -19,7 +19,7 @@ struct fixture {
 
 /* "key=value" puts a record. */
 static enum result apply(void *owner, struct txn *txn, uint64_t index, struct slice entry,
-                         struct store_answer *answer)
+                         struct store_apply_result *answer)
 {
     struct fixture *f = owner;
     struct record_state state;

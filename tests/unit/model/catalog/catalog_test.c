@@ -425,10 +425,10 @@ static void an_apply_body_is_read_with_its_places(void **state)
     assert_int_equal(change.count, 2);
     assert_true(slice_equal(change.message, SLICE("why")));
     struct buffer out;
-    struct emit emit;
+    struct json_writer writer;
     buffer_init(&out, 0);
-    emit_init(&emit, &out, false);
-    diagnostics_emit(&diagnostics, &emit, false);
+    json_writer_init(&writer, &out, false);
+    diagnostics_emit(&diagnostics, &writer, false);
     assert_true(slice_find(buffer_slice(&out),
                            SLICE("\"path\":\"objects[1].spec.weigth\"")) != SIZE_MAX);
     /* and gwctl takes it in again */
@@ -529,10 +529,10 @@ static void policies_stack_or_replace_in_their_order(void **state)
     assert_true(slice_equal(effective.headers.items[1].origin.through->name, SLICE("l")));
     assert_int_equal(effective.body_bytes, 1024);
     struct buffer out;
-    struct emit emit;
+    struct json_writer writer;
     buffer_init(&out, 0);
-    emit_init(&emit, &out, false);
-    effective_emit(&emit, &effective);
+    json_writer_init(&writer, &out, false);
+    effective_emit(&writer, &effective);
     assert_true(
         slice_find(buffer_slice(&out),
                    SLICE("\"timeout\":{\"value\":\"800ms\",\"origin\":\"Route/r\"}")) !=

@@ -172,12 +172,12 @@ static void check_round_trip(const char *text)
     assert_int_equal(second->created_ms, 1234567890123);
     assert_true(slice_equal(second->updated_by, SLICE("tester")));
 
-    struct emit emit;
+    struct json_writer writer;
     struct arena arena;
     arena_init(&arena, 0, 0);
     buffer_init(&json, 0);
-    emit_init(&emit, &json, true);
-    resource_emit(&emit, second, RESOURCE_GET);
+    json_writer_init(&writer, &json, true);
+    resource_emit(&writer, second, RESOURCE_GET);
     struct value *tree = json_read(&arena, buffer_slice(&json), &err);
     assert_non_null(tree);
     struct resource *third = resource_decode(tree, SLICE(""), 0, &diagnostics);

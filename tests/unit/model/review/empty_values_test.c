@@ -98,7 +98,7 @@ static void a_null_method_is_on_with_its_defaults(void **state)
     struct diagnostics diagnostics;
     struct source source;
     struct buffer sent;
-    struct emit emit;
+    struct json_writer writer;
 
     (void)state;
     diagnostics_init(&diagnostics);
@@ -111,10 +111,10 @@ static void a_null_method_is_on_with_its_defaults(void **state)
     /* An older node would read null as "off". */
     source_init(&source);
     buffer_init(&sent, 0);
-    emit_init(&emit, &sent, false);
+    json_writer_init(&writer, &sent, false);
     assert_true(
         source_add(&source, SLICE("r.yaml"), slice_from_string(text), &diagnostics));
-    source_emit_objects(&emit, &source);
+    source_emit_objects(&writer, &source);
     assert_int_not_equal(
         slice_find(buffer_slice(&sent),
                    SLICE("{\"apiKey\":{},\"basic\":{},\"clientCert\":{}}")),

@@ -40,7 +40,7 @@ static void the_reference_is_what_the_tables_say(void **state)
         assert_non_null(kind_schema(kind)->help);
         buffer_init(&page, 0);
         reference_write_kind(kind, &page);
-        check_page(kind_word(kind), &page);
+        check_page(kind_key(kind), &page);
     }
     buffer_init(&page, 0);
     reference_write_index(&page);

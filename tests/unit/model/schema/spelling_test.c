@@ -70,21 +70,21 @@ static void assert_loads(const char *text)
 
 static void assert_sends(const char *text, const char *json)
 {
-    struct emit emit;
+    struct json_writer writer;
 
     assert_loads(text);
-    emit_init(&emit, &out, false);
-    source_emit_objects(&emit, &source);
+    json_writer_init(&writer, &out, false);
+    source_emit_objects(&writer, &source);
     assert_output_has(json);
 }
 
 static void assert_stores(const char *text, const char *json)
 {
-    struct emit emit;
+    struct json_writer writer;
 
     assert_loads(text);
-    emit_init(&emit, &out, false);
-    change_emit(&emit, &change);
+    json_writer_init(&writer, &out, false);
+    change_emit(&writer, &change);
     assert_output_has(json);
 }
 

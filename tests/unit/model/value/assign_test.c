@@ -26,15 +26,15 @@ static const char *set(const char *json, const char *const *assignments)
     static char text[512];
     struct value *root = json_read(&arena, slice_from_string(json), &err);
     struct buffer out;
-    struct emit emit;
+    struct json_writer writer;
 
     assert_non_null(root);
     for (; *assignments != NULL; assignments++)
         if (assign(&arena, root, slice_from_string(*assignments), &err) != GW_OK)
-            return result_word(err.code);
+            return result_name(err.code);
     buffer_init(&out, 0);
-    emit_init(&emit, &out, false);
-    value_emit(&emit, root);
+    json_writer_init(&writer, &out, false);
+    value_emit(&writer, root);
     snprintf(text, sizeof text, "%.*s", SLICE_ARG(buffer_slice(&out)));
     buffer_deinit(&out);
     return text;

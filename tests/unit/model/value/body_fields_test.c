@@ -3,23 +3,23 @@
 
 #include "model/value/body_fields.h"
 
-static const struct form form = {
-    .fields = {{"kind", FORM_TEXT},
-               {"to", FORM_TEXT | FORM_NUMBER},
-               {"ca", FORM_FLAG},
-               {"headers", FORM_LIST}},
+static const struct body_fields form = {
+    .fields = {{"kind", BODY_FIELD_TEXT},
+               {"to", BODY_FIELD_TEXT | BODY_FIELD_NUMBER},
+               {"ca", BODY_FIELD_FLAG},
+               {"headers", BODY_FIELD_LIST}},
     .refusal = GW_INVALID,
 };
 
 /* The refusal's words; NULL: it is taken. Valid until the next. */
-static const char *refusal(const struct form *of, const char *body, enum result code)
+static const char *refusal(const struct body_fields *of, const char *body, enum result code)
 {
     static struct error err;
     struct arena arena;
 
     err = (struct error)ERROR_NONE;
     arena_init(&arena, 4096, 64u << 10);
-    const struct value *root = form_read(of, &arena, slice_from_string(body), &err);
+    const struct value *root = body_fields_read(of, &arena, slice_from_string(body), &err);
     assert_int_equal(root == NULL, err.code != GW_OK);
     if (root == NULL)
         assert_int_equal(err.code, code);
@@ -85,7 +85,7 @@ static void a_body_is_an_object(void **state)
 
 static void nothing_at_all_is_taken_where_that_means_something(void **state)
 {
-    struct form optional = form;
+    struct body_fields optional = form;
 
     (void)state;
     optional.may_be_missing = true;

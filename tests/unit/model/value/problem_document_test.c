@@ -29,7 +29,7 @@ static void every_result_gives_every_key(void **state)
         for (size_t i = 0; i < sizeof keys / sizeof keys[0]; i++)
             assert_non_null(value_get(document, keys[i]));
         assert_true(slice_equal(value_text(document, "code"),
-                                slice_from_string(result_word((enum result)code))));
+                                slice_from_string(result_name((enum result)code))));
         buffer_deinit(&out);
         arena_deinit(&arena);
     }

@@ -82,13 +82,13 @@ static void assert_reads_as(struct slice text, const char *json)
 {
     const struct value *documents = yaml_read(&arena, SLICE("t"), text, &diagnostics);
     struct buffer out;
-    struct emit emit;
+    struct json_writer writer;
 
     print_diagnostics(&diagnostics);
     assert_non_null(documents);
     buffer_init(&out, 0);
-    emit_init(&emit, &out, false);
-    value_emit(&emit, documents->last);
+    json_writer_init(&writer, &out, false);
+    value_emit(&writer, documents->last);
     buffer_append_byte(&out, '\0');
     assert_string_equal(out.data, json);
     buffer_deinit(&out);
@@ -249,10 +249,10 @@ static void a_merge_patch_sets_replaces_and_removes(void **state)
     struct value *patch = json_read(
         &arena, SLICE("{\"a\":{\"b\":null,\"e\":{\"f\":null,\"g\":3}},\"d\":4}"), &err);
     struct buffer out;
-    struct emit emit;
+    struct json_writer writer;
     buffer_init(&out, 0);
-    emit_init(&emit, &out, false);
-    value_emit(&emit, value_merge(&arena, target, patch));
+    json_writer_init(&writer, &out, false);
+    value_emit(&writer, value_merge(&arena, target, patch));
     buffer_append_byte(&out, '\0');
     assert_string_equal(out.data, "{\"a\":{\"c\":2,\"e\":{\"g\":3}},\"d\":4}");
     buffer_deinit(&out);

@@ -151,7 +151,7 @@ static bool follows(enum http_method method, unsigned status, const char *from,
     assert_int_equal(http_url_parse(slice_from_string(from), &base, &err), GW_OK);
     buffer_init(&text, 0);
     const bool is_followed =
-        http_redirect_is_asked(&response) &&
+        http_is_redirect(&response) &&
         http_redirect_resolve(&response, method, &base, 0, &text, &url, &err) == GW_OK;
     buffer_deinit(&text);
     return is_followed;

@@ -40,18 +40,18 @@ static char seen_field[64];
 static char seen_admin[64];
 static enum stream_transport seen_transport;
 static unsigned seen_count;
-static struct http_call *waiting[WAITING_MAX];
+static struct http_server_request *waiting[WAITING_MAX];
 static unsigned waiting_count;
 static unsigned gone_count;
 static unsigned drain_count;
 
-static void on_gone(struct http_call *call)
+static void on_gone(struct http_server_request *call)
 {
     assert_true(call->is_gone);
     gone_count++;
 }
 
-static void on_call_drain(struct http_call *call)
+static void on_call_drain(struct http_server_request *call)
 {
     (void)call;
     drain_count++;
@@ -62,7 +62,7 @@ static void copy(char *out, size_t size, struct slice s)
     snprintf(out, size, "%.*s", SLICE_ARG(s));
 }
 
-static void handle(struct http_call *call, void *owner)
+static void handle(struct http_server_request *call, void *owner)
 {
     const struct http_field fields[] = {{SLICE("content-type"), SLICE("text/plain")},
                                         {SLICE("Bad"), SLICE("a\r\nInjected: b")}};
@@ -71,7 +71,7 @@ static void handle(struct http_call *call, void *owner)
     copy(seen_path, sizeof seen_path, call->path);
     copy(seen_query, sizeof seen_query, call->query);
     copy(seen_body, sizeof seen_body, call->body);
-    copy(seen_field, sizeof seen_field, http_call_field(call, SLICE("x-TEST")));
+    copy(seen_field, sizeof seen_field, http_server_request_field(call, SLICE("x-TEST")));
     snprintf(seen_admin, sizeof seen_admin, "%s", call->identity->name);
     seen_transport = call->transport;
     if (slice_equal(call->path, SLICE("/later"))) {
@@ -382,7 +382,7 @@ static void a_body_or_a_head_over_the_limit_is_refused(void **state)
 
 static unsigned asked_count;
 
-static size_t larger_for_some(const struct http_call *call, void *owner)
+static size_t larger_for_some(const struct http_server_request *call, void *owner)
 {
     assert_ptr_equal(owner, &server);
     asked_count++;
@@ -654,19 +654,19 @@ static void over_tls_the_admin_is_known(void **state)
 
 static void the_query_is_taken_apart(void **state)
 {
-    struct http_call call = {
+    struct http_server_request call = {
         .query = SLICE("dryRun&selector=app%3Dshop,tier!=a+b&bad=%zz&n=%00")};
     char out[32];
 
     (void)state;
-    assert_true(http_call_query(&call, SLICE("dryRun"), out, sizeof out));
+    assert_true(http_server_request_query(&call, SLICE("dryRun"), out, sizeof out));
     assert_string_equal(out, "");
-    assert_true(http_call_query(&call, SLICE("selector"), out, sizeof out));
+    assert_true(http_server_request_query(&call, SLICE("selector"), out, sizeof out));
     assert_string_equal(out, "app=shop,tier!=a+b");
-    assert_false(http_call_query(&call, SLICE("selector"), out, 5));
-    assert_false(http_call_query(&call, SLICE("bad"), out, sizeof out));
-    assert_false(http_call_query(&call, SLICE("n"), out, sizeof out));
-    assert_false(http_call_query(&call, SLICE("run"), out, sizeof out));
+    assert_false(http_server_request_query(&call, SLICE("selector"), out, 5));
+    assert_false(http_server_request_query(&call, SLICE("bad"), out, sizeof out));
+    assert_false(http_server_request_query(&call, SLICE("n"), out, sizeof out));
+    assert_false(http_server_request_query(&call, SLICE("run"), out, sizeof out));
 }
 
 #define CASE(name) cmocka_unit_test_setup_teardown(name, begin, finish)

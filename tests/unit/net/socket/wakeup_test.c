@@ -62,12 +62,12 @@ static void many_rings_are_one_call(void **state)
 
     f_open(&f);
     for (int i = 0; i < 100; i++)
-        wakeup_ring(&f.wakeup);
+        wakeup_signal(&f.wakeup);
     uv_run(&f.loop, UV_RUN_NOWAIT);
     assert_int_equal(f.calls, 1);
     uv_run(&f.loop, UV_RUN_NOWAIT);
     assert_int_equal(f.calls, 1);
-    wakeup_ring(&f.wakeup);
+    wakeup_signal(&f.wakeup);
     uv_run(&f.loop, UV_RUN_NOWAIT);
     assert_int_equal(f.calls, 2);
     f_close(&f);
@@ -79,7 +79,7 @@ static void *ring_often(void *owner)
 
     for (int i = 0; i < RINGS / 4; i++) {
         atomic_fetch_add(&f->written, 1);
-        wakeup_ring(&f->wakeup);
+        wakeup_signal(&f->wakeup);
     }
     return NULL;
 }

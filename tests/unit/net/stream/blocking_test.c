@@ -27,7 +27,7 @@ static char unix_where[100];
 static char silent_where[ADDRESS_TEXT_SIZE];
 static int silent_fd;
 
-static void handle(struct http_call *call, void *owner)
+static void handle(struct http_server_request *call, void *owner)
 {
     static char big[300000];
     (void)owner;

@@ -55,14 +55,14 @@ static bool meet(const struct party *server, const struct party *client)
                                               .needs_1_3 = true,
                                               .client = TLS_SERVER_CLIENT_REQUIRED,
                                               .client_ca = buffer_slice(&ca),
-                                              .fellows_of = server->cluster_id,
+                                              .peer_cluster_id = server->cluster_id,
                                               .protocols = {TLS_RELAY}};
     const struct tls_upstream_config dialling = {.verify = TLS_UPSTREAM_CHAIN,
                                                  .ca = buffer_slice(&ca),
                                                  .needs_1_3 = true,
                                                  .chain = &there,
                                                  .key = client->key,
-                                                 .fellows_of = client->cluster_id,
+                                                 .peer_cluster_id = client->cluster_id,
                                                  .protocols = {TLS_RELAY}};
     struct tls_server *serve = NULL;
     struct tls_upstream *dial = NULL;

@@ -26,7 +26,7 @@ struct scene {
     struct endpoint_live lives[COUNT];
     struct endpoint_live *live[COUNT];
     struct rng rng;
-    struct balance_call call;
+    struct balance_request call;
     unsigned hits[COUNT];
 };
 
@@ -44,11 +44,11 @@ static void scene_start(struct scene *scene, enum balance method)
                                                   hash_stable(slice_from_string(key)), 0};
         scene->live[i] = &scene->lives[i];
     }
-    scene->call = (struct balance_call){.set = &scene->set,
-                                        .method = method,
-                                        .live = scene->live,
-                                        .decay_ms = DECAY,
-                                        .rng = &scene->rng};
+    scene->call = (struct balance_request){.set = &scene->set,
+                                           .method = method,
+                                           .live = scene->live,
+                                           .decay_ms = DECAY,
+                                           .rng = &scene->rng};
 }
 
 static void build(struct scene *scene)
@@ -573,7 +573,7 @@ static void who_comes_takes_its_part_and_no_more(void **state)
         inputs[i] = (struct balance_input){.weight = 1, .id = rng_next(&rng)};
     assert_true(balance_set_build(&arena, inputs, MANY - 1, true, &small));
     assert_true(balance_set_build(&arena, inputs, MANY, true, &large));
-    struct balance_call call = {.method = BALANCE_HASH, .has_key = true, .rng = &rng};
+    struct balance_request call = {.method = BALANCE_HASH, .has_key = true, .rng = &rng};
     for (unsigned i = 0; i < DRAWS; i++) {
         call.key = rng_next(&rng);
         call.set = &small;
@@ -767,7 +767,7 @@ static void who_recovers_takes_its_share_of_what_it_would_get(void **state)
         struct scene scene;
         scene_start(&scene, methods[i]);
         build(&scene);
-        health_slot_say(scene.slots[3], &(struct health_slot_word){.share = 2000});
+        health_slot_publish(scene.slots[3], &(struct health_decision){.share = 2000});
         draw_many(&scene);
         assert_share(&scene, 3, 5); /* a fifth of a quarter */
         assert_share(&scene, 0, 32);
@@ -792,7 +792,7 @@ static void of_keys_the_same_stay_away_while_an_endpoint_recovers(void **state)
         scene.call.key = hash_stable(slice_of((const char *)&key, sizeof key));
         health_slot_set(scene.slots[3], HEALTH_STATE_UP);
         bool is_its = balance_pick(&scene.call) == 3;
-        health_slot_say(scene.slots[3], &(struct health_slot_word){.share = 2500});
+        health_slot_publish(scene.slots[3], &(struct health_decision){.share = 2500});
         uint32_t now = balance_pick(&scene.call);
         assert_int_equal(balance_pick(&scene.call), now);
         assert_true(is_its || now != 3);

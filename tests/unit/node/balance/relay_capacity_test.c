@@ -7,10 +7,11 @@
 
 #include <cmocka.h>
 
-static struct relay_capacity of(uint32_t own, uint32_t guests)
+static struct relay_capacity of(uint32_t own, uint32_t relayed_in_count)
 {
-    return (struct relay_capacity){
-        .in_flight = own + guests, .guests = guests, .share = 3000};
+    return (struct relay_capacity){.in_flight = own + relayed_in_count,
+                                   .relayed_in_count = relayed_in_count,
+                                   .share = 3000};
 }
 
 static void an_idle_node_takes_guests(void **state)
@@ -66,7 +67,7 @@ static void of_a_limit_guests_get_their_share_too(void **state)
 
 static void without_a_share_there_are_no_guests(void **state)
 {
-    struct relay_capacity spare = {.in_flight = 1, .guests = 1, .share = 0};
+    struct relay_capacity spare = {.in_flight = 1, .relayed_in_count = 1, .share = 0};
 
     (void)state;
     assert_false(relay_capacity_admits_limit(&spare, 100));

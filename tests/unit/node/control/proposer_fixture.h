@@ -18,12 +18,12 @@
 static uv_loop_t loop;
 static struct proposer proposer;
 static struct catalog_version *visible;
-static struct member_call *calls[CALLS]; /* submitted and not yet completed */
+static struct member_request *calls[CALLS]; /* submitted and not yet completed */
 static unsigned call_count;
 static unsigned done_count;
 static bool session_known;
 
-static inline void take_call(void *owner, struct member_call *call)
+static inline void take_call(void *owner, struct member_request *call)
 {
     (void)owner;
     assert_true(call_count < CALLS);
@@ -74,7 +74,7 @@ static inline void turn(void)
 static inline void answer(unsigned which, enum result result, uint64_t index,
                           uint64_t revision)
 {
-    struct member_call *call = calls[which];
+    struct member_request *call = calls[which];
 
     for (unsigned i = which + 1; i < call_count; i++)
         calls[i - 1] = calls[i];
@@ -173,7 +173,7 @@ static inline void become_visible(struct wish *wish, uint64_t index)
     turn();
 }
 
-static inline uint64_t sequence_of(const struct member_call *call)
+static inline uint64_t sequence_of(const struct member_request *call)
 {
     struct command_header header;
     struct slice body;

@@ -28,12 +28,12 @@ static void on_done(void *owner, enum check_result result, const char *why)
 
 static struct verdict check(enum health_type type, uint16_t port, const char *path)
 {
-    const struct target_watch watch = {.type = type,
-                                       .method = SLICE("GET"),
-                                       .path = slice_from_string(path),
-                                       .expect = expect,
-                                       .expect_count = 1,
-                                       .timeout_ms = 5000};
+    const struct target_health_settings watch = {.type = type,
+                                                 .method = SLICE("GET"),
+                                                 .path = slice_from_string(path),
+                                                 .expect = expect,
+                                                 .expect_count = 1,
+                                                 .timeout_ms = 5000};
     const struct target_service service = {.watch = &watch, .protocol = SERVICE_H2};
     const struct target_endpoint endpoint = {.host = SLICE("127.0.0.1"), .port = port};
     struct verdict verdict = {.is_told = false};

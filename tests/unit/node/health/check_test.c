@@ -100,7 +100,7 @@ static void server_close(struct server *server)
 /* ---- asking ---- */
 
 static const uint16_t expect[] = {2, 3};
-static struct target_watch watch;
+static struct target_health_settings watch;
 static struct target_service service;
 static struct target_endpoint endpoint;
 
@@ -149,11 +149,11 @@ static int set_up(void **state)
     (void)state;
     signal(SIGPIPE, SIG_IGN);
     pause_ms = 0;
-    watch = (struct target_watch){.method = SLICE("GET"),
-                                  .path = SLICE("/healthz"),
-                                  .expect = expect,
-                                  .expect_count = 2,
-                                  .timeout_ms = 5000};
+    watch = (struct target_health_settings){.method = SLICE("GET"),
+                                            .path = SLICE("/healthz"),
+                                            .expect = expect,
+                                            .expect_count = 2,
+                                            .timeout_ms = 5000};
     service = (struct target_service){.watch = &watch};
     endpoint = (struct target_endpoint){.host = SLICE("127.0.0.1")};
     return 0;
@@ -324,7 +324,7 @@ static void an_endpoint_that_wants_to_know_who_requests_hears_it(void **state)
     struct server server;
     (void)state;
 
-    service.introduces = 1;
+    service.proxy_protocol_version = 1;
     server_open(&server, NULL, WELL, sizeof WELL - 1);
     assert_true(check(HEALTH_HTTP, server.port).is_well);
     assert_memory_equal(server.heard, "PROXY UNKNOWN\r\n", 15);
@@ -336,7 +336,7 @@ static void a_separate_port_may_reject_or_require_the_proxy_header(void **state)
     struct server server;
     (void)state;
 
-    service.introduces = 1;
+    service.proxy_protocol_version = 1;
     server_open(&server, NULL, WELL, sizeof WELL - 1);
     watch.port = server.port;
     for (unsigned i = 0; i < 2; i++) {

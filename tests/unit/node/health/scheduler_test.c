@@ -363,10 +363,10 @@ static void a_slow_health_page_does_not_count_while_requests_succeed(void **stat
                  SERVICE("shop", EJECTS_ALL "health: {path: /, fall: 1, interval: 100ms}"),
                  one.port));
     const struct observer_time time = health_time(&nodes[0]);
-    observer_hear(
-        nodes[0].observer,
-        &(struct observer_news){.name = service_named("shop")->endpoints[0].key, .good = 1},
-        &time);
+    observer_hear(nodes[0].observer,
+                  &(struct observer_outcomes){
+                      .name = service_named("shop")->endpoints[0].key, .good = 1},
+                  &time);
     assert_true(next_check_passes());
     assert_true(is_called());
 }

@@ -20,7 +20,7 @@ static int set_up(void **state)
     (void)state;
     health_state = health_state_new();
     breaker = health_slot_ref(health_state, SLICE("shop"));
-    health_slot_say(breaker, &(struct health_slot_word){.allows_extra_trials = true});
+    health_slot_publish(breaker, &(struct health_decision){.allows_extra_trials = true});
     rng_init(&rng, 1);
     now_ms = 100000;
     return 0;
@@ -38,7 +38,7 @@ static bool begin(struct extra_trial *trial, uint64_t class, uint64_t client)
 {
     *trial = (struct extra_trial){0};
     return extra_trial_begin(trial, health_state, breaker, class,
-                             &(struct health_state_call){client, now_ms, &rng});
+                             &(struct health_request){client, now_ms, &rng});
 }
 
 /* Sends requests that fail at once. Returns how many were let through. */
@@ -52,7 +52,7 @@ static unsigned fail_requests(unsigned count, uint64_t class, uint32_t apart_ms)
             continue;
         passed++;
         extra_trial_note_failure(health_state, breaker, class,
-                                 &(struct health_state_call){FAILED_CLIENT, now_ms, &rng});
+                                 &(struct health_request){FAILED_CLIENT, now_ms, &rng});
         extra_trial_end(&trial);
     }
     return passed;

@@ -125,14 +125,14 @@ static void an_endpoint_holds_the_slot_of_its_service(void **state)
 
 static struct rng chance;
 
-static struct health_state_call call_of(uint64_t client, uint64_t now_ms)
+static struct health_request call_of(uint64_t client, uint64_t now_ms)
 {
-    return (struct health_state_call){client, now_ms, &chance};
+    return (struct health_request){client, now_ms, &chance};
 }
 
 static unsigned admitted(struct health_slot *slot, unsigned calls)
 {
-    const struct health_state_call call = call_of(1, 1000);
+    const struct health_request call = call_of(1, 1000);
     unsigned count = 0;
     uint64_t trial;
 
@@ -148,14 +148,14 @@ static void a_share_of_the_requests_gets_through(void **state)
     struct health_slot *slot = health_slot_ref(health_state, SLICE("a"));
 
     assert_int_equal(admitted(slot, 1000), 1000);
-    health_slot_say(slot, &(struct health_slot_word){.share = 2500});
+    health_slot_publish(slot, &(struct health_decision){.share = 2500});
     assert_int_equal(health_slot_state(slot), HEALTH_STATE_UP);
     assert_in_range(admitted(slot, 10000), 2250, 2750);
-    health_slot_say(slot, &(struct health_slot_word){.share = 0});
+    health_slot_publish(slot, &(struct health_decision){.share = 0});
     assert_int_equal(health_slot_state(slot), HEALTH_STATE_DOWN);
     assert_int_equal(admitted(slot, 1000), 0);
-    health_slot_say(
-        slot, &(struct health_slot_word){.share = HEALTH_STATE_ALL, .is_draining = true});
+    health_slot_publish(
+        slot, &(struct health_decision){.share = HEALTH_STATE_ALL, .is_draining = true});
     assert_int_equal(health_slot_state(slot), HEALTH_STATE_DRAINING);
     assert_int_equal(health_slot_share(slot), 0);
     health_slot_unref(health_state, slot);
@@ -170,11 +170,11 @@ static void a_refusal_says_why_and_for_how_long(void **state)
     uint64_t trial;
 
     assert_int_equal(health_slot_asked_ms(slot), 0);
-    health_slot_say(slot, &(struct health_slot_word){.by = HEALTH_STATE_BY_NODE,
-                                                     .verdict = 77,
-                                                     .next_ms = 6001,
-                                                     .is_panic = true});
-    const struct health_state_call call = call_of(1, 1000);
+    health_slot_publish(slot, &(struct health_decision){.by = HEALTH_STATE_BY_NODE,
+                                                        .verdict = 77,
+                                                        .next_ms = 6001,
+                                                        .is_panic = true});
+    const struct health_request call = call_of(1, 1000);
     assert_false(health_slot_admit(slot, &call, &trial));
     assert_int_equal(health_slot_asked_ms(slot), 1000);
     assert_int_equal(health_slot_retry_after_s(slot, 1000), 6);
@@ -197,12 +197,15 @@ static void a_drain_begins_when_it_is_first_said(void **state)
     struct health_slot *slot = health_slot_ref(health_state, SLICE("shop/10.0.0.1:80"));
 
     (void)state;
-    health_slot_say(slot, &(struct health_slot_word){.is_draining = true, .said_ms = 1000});
-    health_slot_say(slot, &(struct health_slot_word){.is_draining = true, .said_ms = 2000});
+    health_slot_publish(slot,
+                        &(struct health_decision){.is_draining = true, .said_ms = 1000});
+    health_slot_publish(slot,
+                        &(struct health_decision){.is_draining = true, .said_ms = 2000});
     assert_int_equal(health_slot_drained_ms(slot), 1000);
-    health_slot_say(slot, &(struct health_slot_word){.said_ms = 3000});
+    health_slot_publish(slot, &(struct health_decision){.said_ms = 3000});
     assert_int_equal(health_slot_drained_ms(slot), 0);
-    health_slot_say(slot, &(struct health_slot_word){.is_draining = true, .said_ms = 4000});
+    health_slot_publish(slot,
+                        &(struct health_decision){.is_draining = true, .said_ms = 4000});
     assert_int_equal(health_slot_drained_ms(slot), 4000);
     health_slot_unref(health_state, slot);
     health_state_free(health_state);
@@ -216,9 +219,9 @@ static void a_service_is_calm_once_its_restricted_route_is_removed(void **state)
 
     (void)state;
     health_slot_set(route, HEALTH_STATE_DOWN);
-    assert_false(health_slot_is_calm(service));
+    assert_false(health_slot_is_unrestricted(service));
     health_slot_unref(health_state, route);
-    assert_true(health_slot_is_calm(service));
+    assert_true(health_slot_is_unrestricted(service));
     health_slot_unref(health_state, service);
     health_state_free(health_state);
 }

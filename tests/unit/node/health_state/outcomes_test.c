@@ -16,7 +16,7 @@ struct heard {
     uint64_t good, bad, unnamed;
 };
 
-static void hear(void *owner, const struct health_state_news *news)
+static void hear(void *owner, const struct health_outcomes *news)
 {
     struct heard *heard = owner;
     size_t size = strlen(heard->story);
@@ -32,7 +32,7 @@ static void hear(void *owner, const struct health_state_news *news)
 static struct heard look(struct health_state *health_state)
 {
     struct heard heard = {.good = 0};
-    health_state_look(health_state, hear, &heard);
+    health_state_collect(health_state, hear, &heard);
     return heard;
 }
 
@@ -104,7 +104,7 @@ struct clerk {
     _Atomic unsigned *done;
 };
 
-static void *book_all(void *context)
+static void *record_all(void *context)
 {
     const struct clerk *clerk = context;
     for (unsigned i = 0; i < CALLS; i++)
@@ -132,7 +132,7 @@ static void nothing_is_heard_twice_or_missed_while_workers_book(void **state)
     }
     for (unsigned i = 0; i < WORKERS; i++) {
         clerks[i] = (struct clerk){health_state_shard(health_state, i), slots, &done};
-        pthread_create(&threads[i], NULL, book_all, &clerks[i]);
+        pthread_create(&threads[i], NULL, record_all, &clerks[i]);
     }
     for (bool is_last = false; !is_last;) {
         is_last = done == WORKERS;

@@ -34,7 +34,7 @@ static int teardown(void **state)
 
 static bool ask(uint64_t client, uint64_t now_ms, uint64_t *ret_trial)
 {
-    const struct health_state_call call = {client, now_ms, &chance};
+    const struct health_request call = {client, now_ms, &chance};
     return health_slot_admit(slot, &call, ret_trial);
 }
 
@@ -124,7 +124,7 @@ static void *take_all(void *context)
     (void)context;
     struct rng own;
     rng_init(&own, 1);
-    const struct health_state_call call = {1, 100, &own};
+    const struct health_request call = {1, 100, &own};
     while (!is_over) {
         uint64_t trial = health_slot_try(slot, &call);
         if (trial == 0)

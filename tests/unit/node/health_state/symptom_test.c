@@ -28,13 +28,12 @@ static int tear_down(void **state)
 
 static void record_requests(uint32_t good, uint32_t refused, uint64_t now_ms)
 {
-    symptom_record_requests(
-        &(struct health_state_news){.slot = endpoint,
-                                    .good = good,
-                                    .bad = refused,
-                                    .client = 1,
-                                    .outcome = HEALTH_STATE_UNREACHABLE},
-        now_ms);
+    symptom_record_requests(&(struct health_outcomes){.slot = endpoint,
+                                                      .good = good,
+                                                      .bad = refused,
+                                                      .client = 1,
+                                                      .outcome = HEALTH_STATE_UNREACHABLE},
+                            now_ms);
 }
 
 static void two_failed_connections_count_until_a_request_succeeds(void **state)

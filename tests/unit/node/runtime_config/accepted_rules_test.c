@@ -11,8 +11,8 @@
 #include "base/injected_bug.h"
 
 static const char *planted = "";
-#undef GW_PLANTED
-#define GW_PLANTED(name) (strcmp(planted, name) == 0)
+#undef GW_INJECTED_BUG
+#define GW_INJECTED_BUG(name) (strcmp(planted, name) == 0)
 
 #include "http/uri_path.c"            // NOLINT(bugprone-suspicious-include)
 #include "model/formats/match_form.c" // NOLINT(bugprone-suspicious-include)
@@ -185,16 +185,16 @@ static bool has_effect(const struct example *example, const struct runtime_confi
 {
     struct template_vars vars = {
         .runtime = runtime, .plan = plan, .query = query, .scheme = SLICE("http")};
-    const struct authorize_call call = {.method = SLICE("GET"),
-                                        .path = query->path,
-                                        .client_ip = SLICE("10.0.0.9"),
-                                        .principal = &(struct principal){.known = NULL},
-                                        .arena = arena};
+    const struct authorize_request call = {.method = SLICE("GET"),
+                                           .path = query->path,
+                                           .client_ip = SLICE("10.0.0.9"),
+                                           .principal = &(struct principal){.known = NULL},
+                                           .arena = arena};
 
     switch (example->rule) {
     case DENY:
     case ALLOW:
-        return authorize_allows(&plan->guard->authorize[0], &call) ==
+        return authorize_allows(&plan->auth->authorize[0], &call) ==
                (example->rule == ALLOW);
     case STRIP:
     case REWRITE:

@@ -245,7 +245,7 @@ static void services_carry_endpoints_slots_and_localities(void **state)
     assert_int_equal(next->balance, BALANCE_ROUND_ROBIN);
 
     rng_init(&rng, 1);
-    struct balance_call call = {.set = &hello->balance_set, .rng = &rng};
+    struct balance_request call = {.set = &hello->balance_set, .rng = &rng};
     assert_int_equal(balance_pick(&call), 0); /* eu */
     health_slot_set(hello->endpoints[0].health_state, HEALTH_STATE_DOWN);
     assert_int_equal(balance_pick(&call), 1); /* us, by eu's failover list */
@@ -314,7 +314,7 @@ static void assert_order(const struct catalog *catalog, const char *service,
     assert_int_equal(runtime_config_compile(catalog, &options, &runtime, &err), GW_OK);
     const struct target_service *target =
         runtime_config_service(runtime, slice_from_string(service));
-    struct balance_call call = {.set = &target->balance_set, .rng = &rng};
+    struct balance_request call = {.set = &target->balance_set, .rng = &rng};
     while ((index = balance_pick(&call)) != BALANCE_NONE) {
         order[strlen(order)] = target->endpoints[index].name.data[0];
         health_slot_set(target->endpoints[index].health_state, HEALTH_STATE_DOWN);
@@ -348,7 +348,7 @@ static void srv_priorities_are_tiers_and_weights_multiply(void **state)
     assert_int_equal(runtime_config_compile(&catalog, &options, &runtime, &err), GW_OK);
     discovered_unref(discovered);
     const struct target_service *srv = runtime_config_service(runtime, SLICE("srv"));
-    struct balance_call call = {
+    struct balance_request call = {
         .set = &srv->balance_set, .method = BALANCE_RANDOM, .rng = &rng};
     for (unsigned i = 0; i < 4000; i++)
         calls[balance_pick(&call)]++;

@@ -120,8 +120,8 @@ static void policies_are_those_of_the_listener(void **state)
 
 static void explain(const char *listener, const char *name)
 {
-    runtime_config_explain_bytes(runtime, listener_of(listener), slice_from_string(name),
-                                 &explained);
+    runtime_config_explain_tcp(runtime, listener_of(listener), slice_from_string(name),
+                               &explained);
 }
 
 static void assert_why(const char *route, const char *why)

@@ -56,17 +56,17 @@ static inline struct steer_config *cast_steer_config(const char *yaml)
 
 /* Adds nodes from a list such as "eu-1 eu-2 us-1". The region is the part before the
  * dash. */
-static inline void cast_nodes(struct chart *chart, const char *names)
+static inline void cast_nodes(struct node_table *node_table, const char *names)
 {
     struct slice rest = slice_from_string(names), name;
 
-    memset(chart, 0, sizeof *chart);
+    memset(node_table, 0, sizeof *node_table);
     while (slice_next(&rest, ' ', &name)) {
-        struct chart_node *node = &chart->nodes[chart->count++];
+        struct node_table_node *node = &node_table->nodes[node_table->count++];
         size_t dash = slice_find_byte(name, '-');
         snprintf(node->name, sizeof node->name, "%.*s", SLICE_ARG(name));
         snprintf(node->region, sizeof node->region, "%.*s", (int)dash, name.data);
-        node->id = chart->count;
+        node->id = node_table->count;
         node->is_heard = node->is_ready = true;
         node->weight = node->share = node->open = 100;
         node->ip4_count = node->ip6_count = 1;
@@ -80,11 +80,12 @@ static inline void cast_nodes(struct chart *chart, const char *names)
     }
 }
 
-static inline struct chart_node *cast_node(struct chart *chart, const char *name)
+static inline struct node_table_node *cast_node(struct node_table *node_table,
+                                                const char *name)
 {
-    for (size_t i = 0; i < chart->count; i++)
-        if (strcmp(chart->nodes[i].name, name) == 0)
-            return &chart->nodes[i];
+    for (size_t i = 0; i < node_table->count; i++)
+        if (strcmp(node_table->nodes[i].name, name) == 0)
+            return &node_table->nodes[i];
     print_message("no node %s\n", name);
     abort();
 }

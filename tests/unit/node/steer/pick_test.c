@@ -1,7 +1,7 @@
 /* Which gateways a DNS response names for which client. */
 #include "tests/unit/node/steer/fixture.h"
 
-static struct chart chart;
+static struct node_table node_table;
 static struct rng rng;
 static struct pick picks[STEER_CONFIG_ANSWERS];
 
@@ -28,26 +28,26 @@ static size_t pick_from(const struct steer_config *steer_config, const char *hom
     uint32_t region = home == NULL
                           ? GEO_MAP_NONE
                           : steer_config_region(steer_config, slice_from_string(home));
-    return pick_nodes(steer_config, &chart, region, PICK_IP4, SLICE(""), answers, &rng,
+    return pick_nodes(steer_config, &node_table, region, PICK_IP4, SLICE(""), answers, &rng,
                       picks);
 }
 
 static const char *region_of(size_t pick)
 {
-    return chart.nodes[picks[pick].node].region;
+    return node_table.nodes[picks[pick].node].region;
 }
 
 static bool names(size_t count, const char *node)
 {
     for (size_t i = 0; i < count; i++)
-        if (strcmp(chart.nodes[picks[i].node].name, node) == 0)
+        if (strcmp(node_table.nodes[picks[i].node].name, node) == 0)
             return true;
     return false;
 }
 
 static void the_nearest_region_comes_first_and_another_last(void **state)
 {
-    cast_nodes(&chart, "eu-1 eu-2 eu-3 eu-4 us-1 us-2 ap-1");
+    cast_nodes(&node_table, "eu-1 eu-2 eu-3 eu-4 us-1 us-2 ap-1");
     for (int i = 0; i < 200; i++) {
         assert_int_equal(pick_from(*state, "eu", 4), 4);
         for (size_t k = 0; k < 3; k++)
@@ -60,7 +60,7 @@ static void the_nearest_region_comes_first_and_another_last(void **state)
 
 static void a_small_region_is_filled_up_by_its_failover_list(void **state)
 {
-    cast_nodes(&chart, "ap-1 eu-1 us-1 us-2");
+    cast_nodes(&node_table, "ap-1 eu-1 us-1 us-2");
     assert_int_equal(pick_from(*state, "us", 4), 4);
     assert_string_equal(region_of(0), "us");
     assert_string_equal(region_of(1), "us");
@@ -70,7 +70,7 @@ static void a_small_region_is_filled_up_by_its_failover_list(void **state)
 
 static void one_answer_is_of_the_nearest_region(void **state)
 {
-    cast_nodes(&chart, "ap-1 eu-1 us-1");
+    cast_nodes(&node_table, "ap-1 eu-1 us-1");
     for (int i = 0; i < 100; i++) {
         assert_int_equal(pick_from(*state, "ap", 1), 1);
         assert_string_equal(region_of(0), "ap");
@@ -84,7 +84,7 @@ static void strangers_are_sent_to_regions_by_their_weight(void **state)
     unsigned first_in_eu = 0;
     (void)state;
 
-    cast_nodes(&chart, "eu-1 eu-2 us-1 us-2");
+    cast_nodes(&node_table, "eu-1 eu-2 us-1 us-2");
     for (int i = 0; i < 4000; i++) {
         assert_int_equal(pick_from(steer_config, NULL, 2), 2);
         assert_string_not_equal(region_of(0), region_of(1));
@@ -96,9 +96,9 @@ static void strangers_are_sent_to_regions_by_their_weight(void **state)
 
 static void who_is_silent_or_not_ready_is_named_to_nobody(void **state)
 {
-    cast_nodes(&chart, "eu-1 eu-2 us-1 us-2");
-    cast_node(&chart, "eu-1")->is_heard = false;
-    cast_node(&chart, "us-1")->is_ready = false; /* it drains */
+    cast_nodes(&node_table, "eu-1 eu-2 us-1 us-2");
+    cast_node(&node_table, "eu-1")->is_heard = false;
+    cast_node(&node_table, "us-1")->is_ready = false; /* it drains */
     for (int i = 0; i < 200; i++) {
         size_t count = pick_from(*state, i % 2 == 0 ? "eu" : NULL, 4);
         assert_int_equal(count, 2);
@@ -109,17 +109,17 @@ static void who_is_silent_or_not_ready_is_named_to_nobody(void **state)
 static void silence_is_three_seconds_or_a_closed_link(void **state)
 {
     (void)state;
-    assert_true(chart_is_heard(true, 10000, 12999));
-    assert_false(chart_is_heard(true, 10000, 13000));
-    assert_false(chart_is_heard(false, 10000, 10001));
-    assert_false(chart_is_heard(true, 0, 1)); /* never */
+    assert_true(node_table_is_heard(true, 10000, 12999));
+    assert_false(node_table_is_heard(true, 10000, 13000));
+    assert_false(node_table_is_heard(false, 10000, 10001));
+    assert_false(node_table_is_heard(true, 0, 1)); /* never */
 }
 
 static void where_nobody_is_well_everybody_is_named(void **state)
 {
-    cast_nodes(&chart, "eu-1 us-1 ap-1");
-    for (size_t i = 0; i < chart.count; i++)
-        chart.nodes[i].is_ready = false;
+    cast_nodes(&node_table, "eu-1 us-1 ap-1");
+    for (size_t i = 0; i < node_table.count; i++)
+        node_table.nodes[i].is_ready = false;
     assert_int_equal(pick_from(*state, "us", 4), 3);
     assert_string_equal(region_of(0), "us");
 }
@@ -130,11 +130,11 @@ static void a_weight_of_0_is_for_when_there_is_nobody_else(void **state)
         CAST_CLUSTER CAST_REGION("eu", "weight: 100") CAST_REGION("us", "weight: 0"));
     (void)state;
 
-    cast_nodes(&chart, "eu-1 eu-2 us-1");
-    cast_node(&chart, "eu-2")->share = 0;
+    cast_nodes(&node_table, "eu-1 eu-2 us-1");
+    cast_node(&node_table, "eu-2")->share = 0;
     assert_int_equal(pick_from(steer_config, "us", 4), 1);
     assert_true(names(1, "eu-1"));
-    cast_node(&chart, "eu-1")->is_heard = false;
+    cast_node(&node_table, "eu-1")->is_heard = false;
     assert_int_equal(pick_from(steer_config, NULL, 4),
                      2); /* the last resorts, not the dead one */
     assert_false(names(2, "eu-1"));
@@ -143,16 +143,16 @@ static void a_weight_of_0_is_for_when_there_is_nobody_else(void **state)
 
 static void open_region(const char *region, uint8_t percent)
 {
-    for (size_t i = 0; i < chart.count; i++)
-        if (strcmp(chart.nodes[i].region, region) == 0)
-            chart.nodes[i].open = percent;
+    for (size_t i = 0; i < node_table.count; i++)
+        if (strcmp(node_table.nodes[i].region, region) == 0)
+            node_table.nodes[i].open = percent;
 }
 
 static void a_region_comes_back_by_steps(void **state)
 {
     unsigned with_eu = 0;
 
-    cast_nodes(&chart, "eu-1 eu-2 us-1 us-2 us-3 us-4");
+    cast_nodes(&node_table, "eu-1 eu-2 us-1 us-2 us-3 us-4");
     open_region("eu", 0);
     for (int i = 0; i < 100; i++) {
         size_t count = pick_from(*state, "eu", 4);
@@ -176,8 +176,8 @@ static void a_busy_node_is_in_fewer_answers(void **state)
 {
     unsigned named = 0, first = 0;
 
-    cast_nodes(&chart, "eu-1 eu-2 eu-3 us-1");
-    cast_node(&chart, "eu-1")->weight = 20;
+    cast_nodes(&node_table, "eu-1 eu-2 eu-3 us-1");
+    cast_node(&node_table, "eu-1")->weight = 20;
     for (int i = 0; i < 4000; i++) {
         size_t count = pick_from(*state, "eu", 4);
         assert_in_range(count, 3, 4);
@@ -185,7 +185,7 @@ static void a_busy_node_is_in_fewer_answers(void **state)
     }
     assert_in_range(named, 700, 900);
     /* One that is a little busier is only drawn later. */
-    cast_node(&chart, "eu-1")->weight = 50;
+    cast_node(&node_table, "eu-1")->weight = 50;
     for (int i = 0; i < 4000; i++) {
         assert_int_equal(pick_from(*state, "eu", 4), 4);
         first += names(1, "eu-1");
@@ -195,16 +195,16 @@ static void a_busy_node_is_in_fewer_answers(void **state)
 
 static void a_client_has_a_second_address_even_if_busy(void **state)
 {
-    cast_nodes(&chart, "eu-1 eu-2");
-    cast_node(&chart, "eu-1")->weight = 10;
+    cast_nodes(&node_table, "eu-1 eu-2");
+    cast_node(&node_table, "eu-1")->weight = 10;
     for (int i = 0; i < 100; i++)
         assert_int_equal(pick_from(*state, "eu", 4), 2);
 }
 
 static void addresses_of_a_node_fill_what_is_left(void **state)
 {
-    cast_nodes(&chart, "eu-1 us-1");
-    struct chart_node *node = cast_node(&chart, "eu-1");
+    cast_nodes(&node_table, "eu-1 us-1");
+    struct node_table_node *node = cast_node(&node_table, "eu-1");
     memcpy(node->ip4[1], "\x0a\x01\x01\x01", 4);
     memcpy(node->ip4[2], "\x0a\x01\x02\x01", 4);
     node->ip4_count = 3;
@@ -220,33 +220,36 @@ static void addresses_of_a_node_fill_what_is_left(void **state)
 
 static void a_family_that_only_the_broken_have_has_no_answer(void **state)
 {
-    cast_nodes(&chart, "eu-1 us-1");
-    cast_node(&chart, "eu-1")->ip6_count = 0;
-    cast_node(&chart, "us-1")->is_heard = false;
+    cast_nodes(&node_table, "eu-1 us-1");
+    cast_node(&node_table, "eu-1")->ip6_count = 0;
+    cast_node(&node_table, "us-1")->is_heard = false;
     assert_int_equal(
-        pick_nodes(*state, &chart, GEO_MAP_NONE, PICK_IP6, SLICE(""), 4, &rng, picks), 0);
-    cast_node(&chart, "eu-1")->is_heard = false;
+        pick_nodes(*state, &node_table, GEO_MAP_NONE, PICK_IP6, SLICE(""), 4, &rng, picks),
+        0);
+    cast_node(&node_table, "eu-1")->is_heard = false;
     assert_int_equal(
-        pick_nodes(*state, &chart, GEO_MAP_NONE, PICK_IP6, SLICE(""), 4, &rng, picks), 1);
+        pick_nodes(*state, &node_table, GEO_MAP_NONE, PICK_IP6, SLICE(""), 4, &rng, picks),
+        1);
 }
 
 static void a_listener_has_the_nodes_that_opened_it(void **state)
 {
-    cast_nodes(&chart, "eu-1 eu-2 us-1");
-    for (size_t i = 0; i < chart.count; i++) {
-        struct chart_node *node = &chart.nodes[i];
+    cast_nodes(&node_table, "eu-1 eu-2 us-1");
+    for (size_t i = 0; i < node_table.count; i++) {
+        struct node_table_node *node = &node_table.nodes[i];
         snprintf(node->ports[0].listener, 64, "https");
         node->ports[0].port = 443;
         node->port_count = strcmp(node->name, "eu-1") != 0;
     }
-    assert_int_equal(pick_nodes(*state, &chart, steer_config_region(*state, SLICE("us")),
-                                PICK_PORT, SLICE("https"), 4, &rng, picks),
+    assert_int_equal(pick_nodes(*state, &node_table,
+                                steer_config_region(*state, SLICE("us")), PICK_PORT,
+                                SLICE("https"), 4, &rng, picks),
                      2);
     assert_string_equal(region_of(0), "us");
     assert_int_equal(picks[1].priority, 1);
-    assert_int_equal(
-        pick_nodes(*state, &chart, GEO_MAP_NONE, PICK_PORT, SLICE("http"), 4, &rng, picks),
-        0);
+    assert_int_equal(pick_nodes(*state, &node_table, GEO_MAP_NONE, PICK_PORT, SLICE("http"),
+                                4, &rng, picks),
+                     0);
 }
 
 /* Whatever the state of the nodes. */
@@ -256,19 +259,19 @@ static void the_rules_hold_for_every_cluster(void **state)
 
     for (int round = 0; round < 20000; round++) {
         unsigned answers = (unsigned)rng_between(&rng, 1, STEER_CONFIG_ANSWERS);
-        bool seen[CHART_NODES][CHART_ADDRESSES] = {{false}};
+        bool seen[NODE_TABLE_NODES][NODE_TABLE_ADDRESSES] = {{false}};
         unsigned well = 0, regions_well = 0;
         bool is_well[3] = {false};
 
-        cast_nodes(&chart, "eu-1 eu-2 eu-3 us-1 us-2 us-3 ap-1 ap-2 ap-3");
-        chart.count = rng_between(&rng, 1, 9);
-        for (size_t i = 0; i < chart.count; i++) {
-            struct chart_node *node = &chart.nodes[i];
+        cast_nodes(&node_table, "eu-1 eu-2 eu-3 us-1 us-2 us-3 ap-1 ap-2 ap-3");
+        node_table.count = rng_between(&rng, 1, 9);
+        for (size_t i = 0; i < node_table.count; i++) {
+            struct node_table_node *node = &node_table.nodes[i];
             node->is_heard = rng_chance(&rng, 600);
             node->is_ready = rng_chance(&rng, 800);
             node->weight = (uint16_t)rng_between(&rng, 2, 20) * 5;
             node->share = (uint16_t)rng_between(&rng, 1, 1000);
-            node->ip4_count = (uint8_t)rng_between(&rng, 1, CHART_ADDRESSES);
+            node->ip4_count = (uint8_t)rng_between(&rng, 1, NODE_TABLE_ADDRESSES);
             if (node->is_heard && node->is_ready) {
                 well++;
                 regions_well += !is_well[i / 3];
@@ -278,7 +281,7 @@ static void the_rules_hold_for_every_cluster(void **state)
         size_t count = pick_from(*state, homes[round % 4], answers);
         assert_in_range(count, 1, answers);
         for (size_t i = 0; i < count; i++) {
-            const struct chart_node *node = &chart.nodes[picks[i].node];
+            const struct node_table_node *node = &node_table.nodes[picks[i].node];
             assert_true(well == 0 || (node->is_heard && node->is_ready));
             assert_true(picks[i].address < node->ip4_count && picks[i].weight > 0);
             assert_false(seen[picks[i].node][picks[i].address]);

@@ -12,7 +12,7 @@
 static struct responder *responder;
 static char dns_listen[64], agent_listen[64];
 static uint16_t dns_port, agent_port;
-static struct chart chart;
+static struct node_table node_table;
 static struct dns_reading reading;
 
 static struct sockaddr_in at(uint16_t port)
@@ -64,9 +64,9 @@ static int teardown(void **state)
 
 static void tell(const char *line)
 {
-    cast_nodes(&chart, "eu-1 us-1");
+    cast_nodes(&node_table, "eu-1 us-1");
     assert_true(responder_set_steer_config(responder, cast_steer_config(CAST_CLUSTER)));
-    assert_true(responder_set_chart(responder, &chart, line));
+    assert_true(responder_set_node_table(responder, &node_table, line));
 }
 
 static int dial(int type, uint16_t port)

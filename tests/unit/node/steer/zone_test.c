@@ -5,7 +5,7 @@
 #include "tests/lib/dns_reader.h"
 
 static struct steer_config *steer_config;
-static struct chart chart;
+static struct node_table node_table;
 static struct rng rng;
 static struct dns_reading reading;
 static enum zone_result result;
@@ -19,11 +19,11 @@ static const char regions[] = CAST_CLUSTER CAST_REGION("eu", "clients: [10.1.0.0
 
 static void open_ports(void)
 {
-    for (size_t i = 0; i < chart.count; i++) {
-        chart.nodes[i].has_dns = true;
-        snprintf(chart.nodes[i].ports[0].listener, 64, "https");
-        chart.nodes[i].ports[0].port = 8443;
-        chart.nodes[i].port_count = 1;
+    for (size_t i = 0; i < node_table.count; i++) {
+        node_table.nodes[i].has_dns = true;
+        snprintf(node_table.nodes[i].ports[0].listener, 64, "https");
+        node_table.nodes[i].ports[0].port = 8443;
+        node_table.nodes[i].port_count = 1;
     }
 }
 
@@ -31,7 +31,7 @@ static int setup(void **state)
 {
     (void)state;
     steer_config = cast_steer_config(regions);
-    cast_nodes(&chart, "eu-1 us-1");
+    cast_nodes(&node_table, "eu-1 us-1");
     open_ports();
     rng_init(&rng, 1);
     by_tcp = is_short = false;
@@ -52,7 +52,7 @@ static bool say(void)
                                    .address = eu_client,
                                    .is_tcp = by_tcp,
                                    .is_short = is_short};
-    size_t size = zone_answer(steer_config, &chart, &call, &rng, out, &result);
+    size_t size = zone_answer(steer_config, &node_table, &call, &rng, out, &result);
 
     if (size == 0)
         return false;
@@ -145,7 +145,7 @@ static void nameservers_within_the_zone_have_addresses(void **state)
     steer_config = cast_steer_config(
         "apiVersion: gw/v1\nkind: Cluster\nmetadata: {name: shop}\nspec: {dns: {zone: "
         "gw.test, nameservers: [ns1.gw.test, ns.other.test], contact: ops.other.test}}\n");
-    chart.nodes[0].is_heard = false;
+    node_table.nodes[0].is_heard = false;
     ask("gw.test", "NS");
     assert_string_equal(reading.sections[0],
                         "gw.test 3600 NS ns1.gw.test\ngw.test 3600 NS ns.other.test\n");
@@ -190,7 +190,7 @@ static void answers_may_be_kept_for_the_ttl(void **state)
 static void an_answer_has_as_many_addresses_as_the_cluster_says(void **state)
 {
     (void)state;
-    cast_nodes(&chart, "eu-1 eu-2 eu-3 eu-4 us-1 us-2 us-3 us-4");
+    cast_nodes(&node_table, "eu-1 eu-2 eu-3 eu-4 us-1 us-2 us-3 us-4");
     go_by("zone: gw.test, answers: 2");
     ask("gw.test", "A");
     assert_int_equal(reading.counts[0], 2);
@@ -257,12 +257,12 @@ static void other_zones_and_transfers_are_refused(void **state)
 static void before_anything_is_known_another_server_is_asked(void **state)
 {
     (void)state;
-    chart.count = 0;
+    node_table.count = 0;
     ask("gw.test", "A");
     assert_int_equal(reading.code, 2);
     steer_config_free(steer_config);
     steer_config = cast_steer_config(&CAST_REGION("eu", "weight: 1")[4]);
-    cast_nodes(&chart, "eu-1");
+    cast_nodes(&node_table, "eu-1");
     ask("gw.test", "A"); /* no zone */
     assert_int_equal(reading.code, 5);
 }
@@ -281,11 +281,11 @@ static void what_does_not_fit_is_had_by_tcp(void **state)
 {
     (void)state;
     steer_config->answers = STEER_CONFIG_ANSWERS;
-    cast_nodes(&chart, "eu-1 eu-2 eu-3 eu-4 us-1 us-2 us-3 us-4");
-    for (size_t i = 0; i < chart.count; i++) {
-        memcpy(chart.nodes[i].ip6[1], chart.nodes[i].ip6[0], 16);
-        chart.nodes[i].ip6[1][14] = 1;
-        chart.nodes[i].ip6_count = 2;
+    cast_nodes(&node_table, "eu-1 eu-2 eu-3 eu-4 us-1 us-2 us-3 us-4");
+    for (size_t i = 0; i < node_table.count; i++) {
+        memcpy(node_table.nodes[i].ip6[1], node_table.nodes[i].ip6[0], 16);
+        node_table.nodes[i].ip6[1][14] = 1;
+        node_table.nodes[i].ip6_count = 2;
     }
     const struct dns_asking small = {
         .name = "a-long-name-of-a-node-that-is-not-there.gw.test", .type = "AAAA"};
@@ -294,11 +294,11 @@ static void what_does_not_fit_is_had_by_tcp(void **state)
     const struct dns_asking asking = {.name = "gw.test", .type = "AAAA"};
     ask_as(&asking);
     assert_int_equal(reading.counts[0], 16); /* 473 bytes */
-    snprintf(chart.nodes[0].ports[0].listener, 64, "https");
-    for (size_t i = 0; i < chart.count; i++) {
-        chart.nodes[i].ports[0] = chart.nodes[0].ports[0];
-        chart.nodes[i].port_count = 1;
-        memset(chart.nodes[i].name, 'a' + (int)i, 60);
+    snprintf(node_table.nodes[0].ports[0].listener, 64, "https");
+    for (size_t i = 0; i < node_table.count; i++) {
+        node_table.nodes[i].ports[0] = node_table.nodes[0].ports[0];
+        node_table.nodes[i].port_count = 1;
+        memset(node_table.nodes[i].name, 'a' + (int)i, 60);
     }
     const struct dns_asking long_names = {.name = "_https._tcp.gw.test", .type = "SRV"};
     ask_as(&long_names);
@@ -332,7 +332,7 @@ static void no_datagram_says_much_more_than_it_was_asked(void **state)
     double most = 0;
     (void)state;
 
-    cast_nodes(&chart, "eu-1 eu-2 eu-3 us-1 us-2 us-3 ap-1 ap-2 ap-3");
+    cast_nodes(&node_table, "eu-1 eu-2 eu-3 us-1 us-2 us-3 ap-1 ap-2 ap-3");
     open_ports();
     for (size_t n = 0; n < sizeof names / sizeof names[0]; n++) {
         for (size_t t = 0; t < sizeof types / sizeof types[0]; t++) {

@@ -160,8 +160,10 @@ static void a_region_that_was_lost_by_it_is_back_without_a_penalty(void **state)
         .step_count = 1,
         .damping = {.penalty = 1000, .suppress = 2000, .cap = 9000, .half_life_ms = 9000}};
     seen->observation_count = 2;
-    seen->sights[0] = (struct region_observation){.name = SLICE("eu"), .is_well = true};
-    seen->sights[1] = (struct region_observation){.name = SLICE("us"), .absent_ms = 1500};
+    seen->observations[0] =
+        (struct region_observation){.name = SLICE("eu"), .is_well = true};
+    seen->observations[1] =
+        (struct region_observation){.name = SLICE("us"), .absent_ms = 1500};
     buffer_init(&command, 0);
     assert_true(region_act_encode(
         &command, &(struct command_header){.stamp_ms = 2500, .wall_ms = 1}, seen));

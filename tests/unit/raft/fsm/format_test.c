@@ -36,7 +36,7 @@ static void m_deinit(struct machine *m)
 /* Frees the command. */
 static enum result m_apply(struct machine *m, struct buffer *command)
 {
-    struct store_answer answer = {0};
+    struct store_apply_result answer = {0};
 
     assert_false(command->failed);
     m->outcome = fsm_apply(&m->fsm, m->txn, ++m->index, buffer_slice(command), &answer);

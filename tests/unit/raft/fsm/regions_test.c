@@ -19,17 +19,17 @@ static struct region_act act_init(void)
 {
     struct region_act act = {.rules = rules, .observation_count = 2};
 
-    act.sights[0] = (struct region_observation){.name = SLICE("eu"),
-                                                .is_well = true,
-                                                .clean_ms = 1000,
-                                                .load = 10,
-                                                .capacity = 100};
-    act.sights[1] = (struct region_observation){.name = SLICE("us"),
-                                                .is_well = true,
-                                                .clean_ms = 1000,
-                                                .may_fail_back = true,
-                                                .load = 20,
-                                                .capacity = 100};
+    act.observations[0] = (struct region_observation){.name = SLICE("eu"),
+                                                      .is_well = true,
+                                                      .clean_ms = 1000,
+                                                      .load = 10,
+                                                      .capacity = 100};
+    act.observations[1] = (struct region_observation){.name = SLICE("us"),
+                                                      .is_well = true,
+                                                      .clean_ms = 1000,
+                                                      .may_fail_back = true,
+                                                      .load = 20,
+                                                      .capacity = 100};
     return act;
 }
 
@@ -66,12 +66,12 @@ static void what_was_seen_decides(void **state)
     begin(&m);
     assert_int_equal(apply(&m, &act, 1000), GW_OK);
     assert_int_equal(phase(&m, SLICE("us")), REGION_ACTIVE);
-    act.sights[1].is_well = false;
-    act.sights[1].clean_ms = 0;
-    act.sights[1].absent_ms = 14999;
+    act.observations[1].is_well = false;
+    act.observations[1].clean_ms = 0;
+    act.observations[1].absent_ms = 14999;
     assert_int_equal(apply(&m, &act, 20000), GW_OK);
     assert_int_equal(phase(&m, SLICE("us")), REGION_ACTIVE);
-    act.sights[1].absent_ms = 15000;
+    act.observations[1].absent_ms = 15000;
     assert_int_equal(apply(&m, &act, 20001), GW_OK);
     assert_int_equal(phase(&m, SLICE("us")), REGION_EVACUATED);
     assert_int_equal(m.answer.revision, 0); /* no configuration */
@@ -102,7 +102,7 @@ static void an_order_that_is_not_safe_is_refused_with_its_reason(void **state)
     begin(&m);
     act.has_order = true;
     act.order = (struct region_order){.type = REGION_EVACUATE, .name = SLICE("us")};
-    act.sights[1].load = 1000;
+    act.observations[1].load = 1000;
     assert_int_equal(apply(&m, &act, 1000), GW_CONFLICT);
     assert_true(slice_starts_with(m.detail.text, SLICE("the other regions take 100")));
     act.order.is_forced = true;
@@ -132,9 +132,9 @@ static void all_of_it_survives_packing_and_no_part_passes_for_it(void **state)
         assert_false(region_act_unpack(slice_of(out.data, size), &got));
     buffer_reset(&out);
     buffer_reset(&again);
-    assert_int_equal(
-        regions_order(&regions, &act.order, act.sights, act.observation_count, 5, &err),
-        GW_OK);
+    assert_int_equal(regions_order(&regions, &act.order, act.observations,
+                                   act.observation_count, 5, &err),
+                     GW_OK);
     regions_pack(&out, &regions);
     assert_true(regions_unpack(buffer_slice(&out), &back));
     regions_pack(&again, &back);

@@ -20,7 +20,7 @@ static void begin(struct machine *m)
 static enum result apply(struct machine *m, const struct system_item *items, size_t count)
 {
     struct fsm fsm = {.types = cluster_commands, .type_count = cluster_command_count};
-    struct store_answer answer;
+    struct store_apply_result answer;
     struct buffer command;
     struct txn *txn;
 

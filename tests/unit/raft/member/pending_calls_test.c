@@ -35,8 +35,8 @@ static void on_answer(void *tag, const struct replica_reply *reply)
 
 static void on_mail(struct mail *mail, void *owner)
 {
-    struct member_call *call = container_of(container_of(mail, struct member_mail, mail),
-                                            struct member_call, head);
+    struct member_request *call = container_of(container_of(mail, struct member_mail, mail),
+                                               struct member_request, head);
 
     (void)owner;
     t.came_back++;
@@ -71,11 +71,11 @@ static void end(void)
 }
 
 struct asked {
-    struct member_call call;
+    struct member_request call;
     unsigned times; /* it came back */
 };
 
-static void ask(struct asked *asked, enum member_call_type type, uint64_t timeout_ms)
+static void ask(struct asked *asked, enum member_request_type type, uint64_t timeout_ms)
 {
     struct transaction_item item = {.key = SLICE("route/a"), .value = SLICE("2")};
     struct transaction transaction = {
@@ -83,7 +83,7 @@ static void ask(struct asked *asked, enum member_call_type type, uint64_t timeou
     struct command_header header = {.actor = SLICE("test")};
 
     asked->times = 0;
-    member_call_init(&asked->call, type, &t.box);
+    member_request_init(&asked->call, type, &t.box);
     asked->call.owner = &asked->times;
     asked->call.timeout_ms = timeout_ms;
     if (type == MEMBER_FORWARD)
@@ -103,7 +103,7 @@ static void expect_once(struct asked *asked, enum result result)
 {
     assert_int_equal(asked->times, 1);
     assert_int_equal(asked->call.result, result);
-    member_call_deinit(&asked->call);
+    member_request_deinit(&asked->call);
 }
 
 static void what_may_be_done_ends_as_unknown_and_the_rest_as_closed(void **state)

@@ -182,27 +182,27 @@ static void a_configuration_that_is_none_never_reaches_the_library(void **state)
     char bad[256];
 
     (void)state;
-    assert_true(conf_is_sound(good));
+    assert_true(conf_is_valid(good));
     for (size_t size = 0; size < good.size; size++)
-        assert_false(conf_is_sound(slice_of(good.data, size)));
+        assert_false(conf_is_valid(slice_of(good.data, size)));
     memcpy(bad, good.data, good.size);
     memset(bad + good.size, 0, 8);
-    assert_false(conf_is_sound(slice_of(bad, good.size + 8)));
+    assert_false(conf_is_valid(slice_of(bad, good.size + 8)));
     bad[1] = (char)0xff; /* 255 servers */
-    assert_false(conf_is_sound(slice_of(bad, good.size)));
+    assert_false(conf_is_valid(slice_of(bad, good.size)));
     memset(bad + 1, 0xff, 8); /* as many as fit 64 bits */
-    assert_false(conf_is_sound(slice_of(bad, good.size)));
+    assert_false(conf_is_valid(slice_of(bad, good.size)));
     memcpy(bad, good.data, good.size);
     bad[9] = 2; /* id 2 with the address of 1 */
-    assert_false(conf_is_sound(slice_of(bad, good.size)));
+    assert_false(conf_is_valid(slice_of(bad, good.size)));
     memcpy(bad, good.data, good.size);
     bad[19] = 9; /* a role that is none */
-    assert_false(conf_is_sound(slice_of(bad, good.size)));
+    assert_false(conf_is_valid(slice_of(bad, good.size)));
     raft_configuration_close(&conf);
     raft_configuration_init(&conf);
     raft_configuration_add(&conf, 1, "1", RAFT_STANDBY);
     struct slice voterless = conf_encode(&conf);
-    assert_false(conf_is_sound(voterless));
+    assert_false(conf_is_valid(voterless));
     raft_configuration_close(&conf);
     free((void *)(uintptr_t)good.data);
     free((void *)(uintptr_t)voterless.data);

@@ -89,14 +89,14 @@ static void book(struct node *node, bool is_good, uint64_t client)
     node->sent++;
     node->failed += !is_good;
     observer_hear(node->observer,
-                  &(struct observer_news){.name = slice_from_string(names[1]),
-                                          .good = is_good,
-                                          .bad = !is_good,
-                                          .client = client,
-                                          .well = is_good ? client : 0,
-                                          .kind = client == node->town->poison
-                                                      ? FAILURE_REQUEST
-                                                      : FAILURE_CONNECT},
+                  &(struct observer_outcomes){.name = slice_from_string(names[1]),
+                                              .good = is_good,
+                                              .bad = !is_good,
+                                              .client = client,
+                                              .well = is_good ? client : 0,
+                                              .kind = client == node->town->poison
+                                                          ? FAILURE_REQUEST
+                                                          : FAILURE_CONNECT},
                   &node->town->time);
 }
 
@@ -230,7 +230,7 @@ static void step(struct town *town)
         observer_turn(town->nodes[i].observer, &town->time);
         size_t count = observer_batch(town->nodes[i].observer, items, &town->time);
         for (size_t k = 0; k < count; k++)
-            arbiter_hear(town->arbiter, &items[k], town->time.log_ms);
+            arbiter_receive(town->arbiter, &items[k], town->time.log_ms);
     }
     if (probes > town->probes_at_once)
         town->probes_at_once = probes;

@@ -70,12 +70,12 @@ static void court_open(struct court *court)
 
 static void vote_key(struct court *court, struct slice key, uint64_t node, enum vote vote)
 {
-    arbiter_hear(court->arbiter,
-                 &(struct message_item){
-                     .type = MESSAGE_VOTE,
-                     .key = key,
-                     .vote = {.node = node, .vote = vote, .at_ms = court->now_ms}},
-                 court->now_ms);
+    arbiter_receive(court->arbiter,
+                    &(struct message_item){
+                        .type = MESSAGE_VOTE,
+                        .key = key,
+                        .vote = {.node = node, .vote = vote, .at_ms = court->now_ms}},
+                    court->now_ms);
 }
 
 static void vote(struct court *court, uint64_t node, enum vote vote)
@@ -85,13 +85,13 @@ static void vote(struct court *court, uint64_t node, enum vote vote)
 
 static void claim(struct court *court, uint64_t node)
 {
-    arbiter_hear(court->arbiter,
-                 &(struct message_item){.type = MESSAGE_CLAIM,
-                                        .key = KEY,
-                                        .number = 1,
-                                        .timeout_ms = 500,
-                                        .vote = {.node = node}},
-                 court->now_ms);
+    arbiter_receive(court->arbiter,
+                    &(struct message_item){.type = MESSAGE_CLAIM,
+                                           .key = KEY,
+                                           .number = 1,
+                                           .timeout_ms = 500,
+                                           .vote = {.node = node}},
+                    court->now_ms);
 }
 
 static void take(struct court *court)
@@ -196,10 +196,10 @@ static void what_was_said_of_a_ramp_is_no_evidence_once_it_closed(void **state)
                                      .rules = court.rules};
     arbiter_record(court.arbiter, KEY, &court.breaker);
     vote(&court, 1, VOTE_BAD);
-    arbiter_hear(court.arbiter,
-                 &(struct message_item){
-                     .type = MESSAGE_VOTE, .key = KEY, .vote = {.node = 3, .decays = 9}},
-                 court.now_ms);
+    arbiter_receive(court.arbiter,
+                    &(struct message_item){
+                        .type = MESSAGE_VOTE, .key = KEY, .vote = {.node = 3, .decays = 9}},
+                    court.now_ms);
     arbiter_record(court.arbiter, KEY, NULL);
     vote(&court, 2, VOTE_BAD);
     take(&court);
@@ -273,7 +273,7 @@ static void a_vote_from_the_future_grows_old_all_the_same(void **state)
     struct court court;
 
     court_open(&court);
-    arbiter_hear(
+    arbiter_receive(
         court.arbiter,
         &(struct message_item){.type = MESSAGE_VOTE,
                                .key = KEY,
@@ -304,22 +304,22 @@ static void the_way_back_is_by_claims_results_and_steps(void **state)
     court.now_ms = court.breaker.next_ms;
     turn(&court);
     assert_int_equal(court.breaker.state, BREAKER_HALF_OPEN);
-    arbiter_hear(court.arbiter,
-                 &(struct message_item){.type = MESSAGE_PROBED,
-                                        .key = KEY,
-                                        .epoch = court.breaker.lease.epoch,
-                                        .is_good = true,
-                                        .vote = {.node = 1}},
-                 court.now_ms);
+    arbiter_receive(court.arbiter,
+                    &(struct message_item){.type = MESSAGE_PROBED,
+                                           .key = KEY,
+                                           .epoch = court.breaker.lease.epoch,
+                                           .is_good = true,
+                                           .vote = {.node = 1}},
+                    court.now_ms);
     turn(&court);
     assert_int_equal(court.breaker.state, BREAKER_RECOVERING);
     for (uint64_t node = 1; node <= 2; node++)
-        arbiter_hear(court.arbiter,
-                     &(struct message_item){.type = MESSAGE_STEP,
-                                            .key = KEY,
-                                            .epoch = court.breaker.index,
-                                            .vote = {.node = node, .requests = 10}},
-                     court.now_ms);
+        arbiter_receive(court.arbiter,
+                        &(struct message_item){.type = MESSAGE_STEP,
+                                               .key = KEY,
+                                               .epoch = court.breaker.index,
+                                               .vote = {.node = node, .requests = 10}},
+                        court.now_ms);
     turn(&court);
     assert_int_equal(court.breaker.state, BREAKER_RECOVERING);
     court.now_ms += 5000;
@@ -344,12 +344,12 @@ static void who_has_left_holds_up_neither_a_probe_nor_a_ramp(void **state)
                                      .rules = court.rules};
     arbiter_record(court.arbiter, KEY, &court.breaker);
     for (uint64_t node = 1; node <= 2; node++)
-        arbiter_hear(court.arbiter,
-                     &(struct message_item){.type = MESSAGE_STEP,
-                                            .key = KEY,
-                                            .epoch = 5,
-                                            .vote = {.node = node, .requests = 30}},
-                     court.now_ms);
+        arbiter_receive(court.arbiter,
+                        &(struct message_item){.type = MESSAGE_STEP,
+                                               .key = KEY,
+                                               .epoch = 5,
+                                               .vote = {.node = node, .requests = 30}},
+                        court.now_ms);
     arbiter_nodes(court.arbiter, left, 2);
     court.now_ms += 5000;
     take(&court);
@@ -364,10 +364,11 @@ static void who_has_left_holds_up_neither_a_probe_nor_a_ramp(void **state)
                                      .lease = {.epoch = 7, .node = 1},
                                      .rules = court.rules};
     arbiter_record(court.arbiter, KEY, &court.breaker);
-    arbiter_hear(court.arbiter,
-                 &(struct message_item){
-                     .type = MESSAGE_PROBED, .key = KEY, .epoch = 7, .vote = {.node = 1}},
-                 court.now_ms);
+    arbiter_receive(
+        court.arbiter,
+        &(struct message_item){
+            .type = MESSAGE_PROBED, .key = KEY, .epoch = 7, .vote = {.node = 1}},
+        court.now_ms);
     arbiter_nodes(court.arbiter, left, 2);
     take(&court);
     assert_int_equal(court.work.act_count, 0);
@@ -401,12 +402,12 @@ static void a_result_that_comes_before_its_record_waits_for_it(void **state)
     const struct breaker_input input = {
         .key = KEY, .now_ms = court.now_ms, .index = ++court.index, .region_nodes = 3};
     breaker_apply(&court.breaker, &court.work.acts[0], &input);
-    arbiter_hear(court.arbiter,
-                 &(struct message_item){.type = MESSAGE_PROBED,
-                                        .key = KEY,
-                                        .epoch = court.breaker.lease.epoch,
-                                        .vote = {.node = 1}},
-                 court.now_ms);
+    arbiter_receive(court.arbiter,
+                    &(struct message_item){.type = MESSAGE_PROBED,
+                                           .key = KEY,
+                                           .epoch = court.breaker.lease.epoch,
+                                           .vote = {.node = 1}},
+                    court.now_ms);
     arbiter_settle(court.arbiter, court.now_ms);
     take(&court);
     assert_int_equal(court.work.act_count, 0);

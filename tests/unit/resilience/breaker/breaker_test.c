@@ -627,10 +627,10 @@ static void records_and_acts_survive_the_log(void **state)
     struct breaker_act taken;
     struct breaker_rules rules;
     struct node_vote space[VOTES_MAX];
-    struct wire in;
+    struct unpack_reader in;
     buffer_reset(&out);
     breaker_act_pack(&out, &given);
-    wire_init(&in, buffer_slice(&out));
+    unpack_reader_init(&in, buffer_slice(&out));
     assert_true(breaker_act_unpack(&in, &taken, &rules, space));
     assert_int_equal(in.rest.size, 0);
     assert_true(slice_equal(taken.key, KEY));

@@ -117,7 +117,7 @@ static void votes_go_no_faster_than_the_node_may(void **state)
     unsigned batches = 0;
 
     c->rules.endpoints = 2;
-    observer_pace(c->observer, verdicts_of("nodeRate: 2/1s")->node_rate);
+    observer_set_rate(c->observer, verdicts_of("nodeRate: 2/1s")->node_rate);
     /* News in each turn; the burst goes in the first half. */
     for (unsigned i = 0; i < 400; i++) {
         observer_checked(c->observer, SLICE(ONE), i % 2 == 0 ? CHECK_FAILS : CHECK_WELL,
@@ -149,17 +149,17 @@ static size_t decided_within(const char *fields, uint64_t for_ms)
     char key[32];
 
     assert_non_null(arbiter);
-    arbiter_pace(arbiter, verdicts->rate, (uint64_t)verdicts->burst);
+    arbiter_set_rate(arbiter, verdicts->rate, (uint64_t)verdicts->burst);
     arbiter_lead(arbiter, begin_ms - 60000);
     arbiter_nodes(arbiter, &(struct arbiter_node){1, SLICE("eu"), true}, 1);
     for (int i = 0; i < KEYS; i++) {
         snprintf(key, sizeof key, "s%d@eu", i);
-        arbiter_hear(arbiter,
-                     &(struct message_item){
-                         .type = MESSAGE_VOTE,
-                         .key = slice_from_string(key),
-                         .vote = {.node = 1, .vote = VOTE_BAD, .at_ms = begin_ms}},
-                     begin_ms);
+        arbiter_receive(arbiter,
+                        &(struct message_item){
+                            .type = MESSAGE_VOTE,
+                            .key = slice_from_string(key),
+                            .vote = {.node = 1, .vote = VOTE_BAD, .at_ms = begin_ms}},
+                        begin_ms);
     }
     for (uint64_t now_ms = begin_ms; now_ms <= begin_ms + for_ms;
          now_ms = arbiter_next_ms(arbiter, now_ms)) {

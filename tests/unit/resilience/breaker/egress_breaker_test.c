@@ -119,7 +119,7 @@ static void vote(struct arbiter *arbiter, uint64_t node, const char *key, uint32
                                                .at_ms = now_ms,
                                                .requests = requests,
                                                .failures = failures}};
-    arbiter_hear(arbiter, &item, now_ms);
+    arbiter_receive(arbiter, &item, now_ms);
 }
 
 static void there_is_one_verdict_instead_of_many(void **state)
@@ -206,7 +206,7 @@ static void hook_close(void *owner, void *tag)
     (void)tag;
 }
 
-static void hook_say(void *owner, void *tag, const struct observer_word *word)
+static void hook_say(void *owner, void *tag, const struct observer_decision *word)
 {
     if (tag != owner)
         *(uint32_t *)tag = word->share;
@@ -246,11 +246,11 @@ static void call(struct observer *observer, int service, bool is_good, uint64_t 
 
     snprintf(name, sizeof name, "s%d/1.1.1.1:80", service);
     for (uint64_t client = 1; client <= 6; client++) {
-        struct observer_news news = {.name = slice_from_string(name),
-                                     .good = is_good ? 5 : 0,
-                                     .bad = is_good ? 0 : 5,
-                                     .client = client,
-                                     .well = is_good ? client : 0};
+        struct observer_outcomes news = {.name = slice_from_string(name),
+                                         .good = is_good ? 5 : 0,
+                                         .bad = is_good ? 0 : 5,
+                                         .client = client,
+                                         .well = is_good ? client : 0};
         observer_hear(observer, &news, &time);
     }
 }
@@ -356,8 +356,8 @@ static void who_is_well_again_does_not_wait_for_one_that_is_dead(void **state)
     assert_in_range(cast.calls[0], 2, 3); /* one a second */
     assert_int_equal(cast.shares[0], 0);
     /* The dead one does not speak for the way any more. */
-    assert_true(observer_is_on_way(observer, SLICE("s1")));
-    assert_false(observer_is_on_way(observer, SLICE("s0")));
+    assert_true(observer_egress_may_probe(observer, SLICE("s1")));
+    assert_false(observer_egress_may_probe(observer, SLICE("s0")));
     /* Also when its local view has expired after a period without requests. */
     cast.calls[0] = 0;
     for (uint64_t now_ms = 30000; now_ms < 40000; now_ms += 50)
@@ -379,7 +379,7 @@ static void probe_the_way(struct cast *cast, struct observer *observer, int lost
     cast->probes[SERVICES].number = 0;
     for (int i = lost - 1; i >= 0; i--) {
         snprintf(name, sizeof name, "s%d", i);
-        if (observer_is_on_way(observer, slice_from_string(name)))
+        if (observer_egress_may_probe(observer, slice_from_string(name)))
             outcome = i == 0 ? OBSERVER_BAD : OBSERVER_GOOD;
     }
     if (number != 0)
@@ -437,8 +437,8 @@ static void where_nothing_is_cut_off_any_service_tells(void **state)
     (void)state;
     observer_turn(observer, &time);
     assert_false(observer_is_cut(observer, SLICE("s0")));
-    assert_true(observer_is_on_way(observer, SLICE("s0")));
-    assert_true(observer_is_on_way(observer, SLICE("s7"))); /* never called */
+    assert_true(observer_egress_may_probe(observer, SLICE("s0")));
+    assert_true(observer_egress_may_probe(observer, SLICE("s7"))); /* never called */
     observer_free(observer);
 }
 
@@ -534,9 +534,9 @@ static void a_service_and_the_way_are_not_probed_at_once(void **state)
     struct observer_time time = at(now_ms);
 
     (void)state;
-    assert_true(observer_is_on_way(observer, SLICE("s1")));
+    assert_true(observer_egress_may_probe(observer, SLICE("s1")));
     next_probe(&cast, observer, 1, &now_ms);
-    assert_false(observer_is_on_way(observer, SLICE("s1")));
+    assert_false(observer_egress_may_probe(observer, SLICE("s1")));
     /* The other way round: the leader has the way looked at. */
     time = at(now_ms += 30000);
     observer_turn(observer, &time); /* unanswered probes expire */
@@ -566,9 +566,9 @@ static void a_service_with_trials_of_its_own_lends_no_call_to_the_way(void **sta
     own.state = BREAKER_RECOVERING;
     observer_record(observer, SLICE("s2@eu"), &own, &time);
     observer_turn(observer, &time);
-    assert_true(observer_lends_calls(observer, SLICE("s0")));
-    assert_false(observer_lends_calls(observer, SLICE("s1")));
-    assert_false(observer_lends_calls(observer, SLICE("s2")));
+    assert_true(observer_egress_may_use_request(observer, SLICE("s0")));
+    assert_false(observer_egress_may_use_request(observer, SLICE("s1")));
+    assert_false(observer_egress_may_use_request(observer, SLICE("s2")));
     observer_free(observer);
 }
 

@@ -144,11 +144,11 @@ static void request(size_t node, struct service *service, struct key *route)
     const bool is_good = !is_dead && rng_below(&world.rng, 100) >= source->error_percent;
     const enum observer_outcome outcome = is_good ? OBSERVER_GOOD : OBSERVER_BAD;
     bool is_trial = false, is_route_trial = false;
-    struct observer_news news = {.good = is_good,
-                                 .bad = !is_good,
-                                 .client = client,
-                                 .well = is_good ? client : 0,
-                                 .kind = is_dead ? FAILURE_CONNECT : FAILURE_REQUEST};
+    struct observer_outcomes news = {.good = is_good,
+                                     .bad = !is_good,
+                                     .client = client,
+                                     .well = is_good ? client : 0,
+                                     .kind = is_dead ? FAILURE_CONNECT : FAILURE_REQUEST};
 
     if (!admit(&service->own->tags[node], client, &is_trial) ||
         (route != NULL && !admit(&route->tags[node], client, &is_route_trial))) {
@@ -273,7 +273,7 @@ static void step(void)
         observer_turn(world.observers[node], &world.time);
         const size_t count = observer_batch(world.observers[node], items, &world.time);
         for (size_t k = 0; k < count; k++)
-            arbiter_hear(world.arbiter, &items[k], world.time.log_ms);
+            arbiter_receive(world.arbiter, &items[k], world.time.log_ms);
     }
     commit();
 }
@@ -477,7 +477,7 @@ static struct key *break_service(const char *fields)
 
 static void hear_success(size_t node)
 {
-    const struct observer_news news = {
+    const struct observer_outcomes news = {
         .name = world.services[0].endpoints[0]->name, .good = 1, .well = 1};
 
     observer_hear(world.observers[node], &news, &world.time);

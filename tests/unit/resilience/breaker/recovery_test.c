@@ -103,14 +103,14 @@ static void request(struct node *node)
         return;
     }
     observer_hear(node->observer,
-                  &(struct observer_news){.name = SLICE("shop/10.0.0.1:80"),
-                                          .good = is_good,
-                                          .bad = !is_good,
-                                          .client = client,
-                                          .well = is_good ? client : 0,
-                                          .kind = world.upstream == UPSTREAM_DOWN
-                                                      ? FAILURE_CONNECT
-                                                      : FAILURE_REQUEST},
+                  &(struct observer_outcomes){.name = SLICE("shop/10.0.0.1:80"),
+                                              .good = is_good,
+                                              .bad = !is_good,
+                                              .client = client,
+                                              .well = is_good ? client : 0,
+                                              .kind = world.upstream == UPSTREAM_DOWN
+                                                          ? FAILURE_CONNECT
+                                                          : FAILURE_REQUEST},
                   &world.time);
     if (is_trial)
         end_probe(node, is_good ? OBSERVER_GOOD : OBSERVER_BAD, client);
@@ -179,7 +179,7 @@ static void step(void)
         observer_turn(node->observer, &world.time);
         const size_t count = observer_batch(node->observer, items, &world.time);
         for (size_t k = 0; k < count; k++)
-            arbiter_hear(world.arbiter, &items[k], world.time.log_ms);
+            arbiter_receive(world.arbiter, &items[k], world.time.log_ms);
     }
     if (world.has_leader)
         commit();

@@ -46,15 +46,15 @@ static void rules_survive_the_log(void **state)
     (void)state;
     struct breaker_rules back = {0};
     struct buffer out;
-    struct wire in;
+    struct unpack_reader in;
 
     buffer_init(&out, 0);
     rules_pack(&out, &rules);
-    wire_init(&in, buffer_slice(&out));
+    unpack_reader_init(&in, buffer_slice(&out));
     assert_true(rules_unpack(&in, &back));
     assert_memory_equal(&back, &rules, sizeof back);
     for (size_t size = 0; size < out.size; size++) {
-        wire_init(&in, slice_of(out.data, size));
+        unpack_reader_init(&in, slice_of(out.data, size));
         assert_false(rules_unpack(&in, &back));
     }
     buffer_deinit(&out);

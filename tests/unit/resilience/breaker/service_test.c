@@ -60,7 +60,7 @@ static void go_on(void)
 
     turn(c);
     for (size_t i = 0; i < c->item_count; i++)
-        arbiter_hear(arbiter, &c->items[i], c->time.log_ms);
+        arbiter_receive(arbiter, &c->items[i], c->time.log_ms);
     arbiter_take(arbiter, c->time.log_ms, &work);
     if (work.act_count == 0)
         return;

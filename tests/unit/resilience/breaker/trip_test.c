@@ -67,11 +67,11 @@ static void request(const char *route, uint64_t client, bool is_broken)
     const unsigned index = pick();
     const bool is_bad = is_broken || rng_below(&rng, 100) < failing[index];
     client = client == MANY ? 100 + next % 37 : client;
-    struct observer_news news = {.good = !is_bad,
-                                 .bad = is_bad,
-                                 .client = client,
-                                 .well = is_bad ? 0 : client,
-                                 .kind = kind};
+    struct observer_outcomes news = {.good = !is_bad,
+                                     .bad = is_bad,
+                                     .client = client,
+                                     .well = is_bad ? 0 : client,
+                                     .kind = kind};
 
     failed += is_bad;
     if (route != NULL && !(is_bad && kind == FAILURE_CONNECT)) {
@@ -293,7 +293,7 @@ static void failures_that_overflow_the_ring_are_not_a_second_client(void **state
     for (unsigned t = 0; t < 100; t++) {
         request(NULL, 7, true);
         observer_hear(c->observer,
-                      &(struct observer_news){.name = SLICE("app/a:1"), .bad = 500},
+                      &(struct observer_outcomes){.name = SLICE("app/a:1"), .bad = 500},
                       &c->time);
         step();
     }

@@ -14,7 +14,7 @@
 static const struct ban_rules rules = {
     .after = 5, .window_ms = 60000, .local_ms = 30000, .for_ms = 600000};
 static const uint64_t three[] = {1, 2, 3};
-static struct ban_bench bench;
+static struct ban_reports bench;
 
 static struct ban_case seen(const char *client, uint64_t node, uint64_t count,
                             uint64_t at_ms)

@@ -104,9 +104,9 @@ static void it_goes_on_until_its_time_is_over(void **state)
     struct drill_input input = calm(60999);
 
     (void)state;
-    assert_int_equal(drill_judge(&input), DRILL_GOES_ON);
+    assert_int_equal(drill_check_end(&input), DRILL_GOES_ON);
     input = calm(61000);
-    assert_int_equal(drill_judge(&input), DRILL_OVER);
+    assert_int_equal(drill_check_end(&input), DRILL_OVER);
 }
 
 static void errors_end_it_once_the_failover_had_its_time(void **state)
@@ -115,13 +115,13 @@ static void errors_end_it_once_the_failover_had_its_time(void **state)
 
     (void)state;
     input.lately.failures = 11;
-    assert_int_equal(drill_judge(&input), DRILL_GOES_ON);
+    assert_int_equal(drill_check_end(&input), DRILL_GOES_ON);
     input.now_ms = input.operator_ms = 21000;
-    assert_int_equal(drill_judge(&input), DRILL_ERRORS);
+    assert_int_equal(drill_check_end(&input), DRILL_ERRORS);
     input.lately.failures = 10; /* 1 % is not more than 1 % */
-    assert_int_equal(drill_judge(&input), DRILL_GOES_ON);
+    assert_int_equal(drill_check_end(&input), DRILL_GOES_ON);
     input.lately = (struct drill_sample){.requests = 19, .failures = 19};
-    assert_int_equal(drill_judge(&input), DRILL_GOES_ON);
+    assert_int_equal(drill_check_end(&input), DRILL_GOES_ON);
 }
 
 static void danger_ends_it_at_once(void **state)
@@ -130,10 +130,10 @@ static void danger_ends_it_at_once(void **state)
 
     (void)state;
     input.voters_left = 1;
-    assert_int_equal(drill_judge(&input), DRILL_QUORUM);
+    assert_int_equal(drill_check_end(&input), DRILL_QUORUM);
     input = calm(1200);
     input.is_other_region_unwell = true;
-    assert_int_equal(drill_judge(&input), DRILL_REGION);
+    assert_int_equal(drill_check_end(&input), DRILL_REGION);
 }
 
 static void an_operator_who_is_silent_is_lost_but_none_need_be_there(void **state)
@@ -142,11 +142,11 @@ static void an_operator_who_is_silent_is_lost_but_none_need_be_there(void **stat
 
     (void)state;
     input.operator_ms = 5000;
-    assert_int_equal(drill_judge(&input), DRILL_GOES_ON);
+    assert_int_equal(drill_check_end(&input), DRILL_GOES_ON);
     input.operator_ms = 4999;
-    assert_int_equal(drill_judge(&input), DRILL_OPERATOR_LOST);
+    assert_int_equal(drill_check_end(&input), DRILL_OPERATOR_LOST);
     input.operator_ms = 0;
-    assert_int_equal(drill_judge(&input), DRILL_GOES_ON);
+    assert_int_equal(drill_check_end(&input), DRILL_GOES_ON);
 }
 
 static void objectives_are_met_or_named(void **state)
@@ -189,9 +189,9 @@ static void the_cluster_says_how_many_errors_end_it(void **state)
     (void)state;
     input.abort_errors = cluster->drills.abort_errors;
     input.lately.failures = 200;
-    assert_int_equal(drill_judge(&input), DRILL_GOES_ON);
+    assert_int_equal(drill_check_end(&input), DRILL_GOES_ON);
     input.lately.failures = 201;
-    assert_int_equal(drill_judge(&input), DRILL_ERRORS);
+    assert_int_equal(drill_check_end(&input), DRILL_ERRORS);
 }
 
 int main(void)

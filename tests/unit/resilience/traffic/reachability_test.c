@@ -36,7 +36,7 @@ static struct region_observation look(struct world *world, uint64_t pass_ms,
     world->now_ms += pass_ms;
     reachability_look(&world->reachability, world->sites, 5, world->regions, 3,
                       world->now_ms);
-    reachability_tell(&world->reachability, &observation, world->now_ms);
+    reachability_fill(&world->reachability, &observation, world->now_ms);
     return observation;
 }
 

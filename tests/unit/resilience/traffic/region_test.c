@@ -29,7 +29,7 @@ static const struct region_rules rules = {.is_auto = true,
 struct world {
     struct regions regions;
     struct region_rules rules;
-    struct region_observation sights[3];
+    struct region_observation observations[3];
     uint64_t now_ms;
 };
 
@@ -41,24 +41,26 @@ static void world_init(struct world *world)
     world->rules = rules;
     world->now_ms = 1000 * SECOND;
     for (unsigned i = 0; i < 3; i++)
-        world->sights[i] = (struct region_observation){.name = slice_from_string(names[i]),
-                                                       .is_well = true,
-                                                       .clean_ms = 500 * SECOND,
-                                                       .may_fail_back = true,
-                                                       .load = 100,
-                                                       .capacity = 200};
+        world->observations[i] =
+            (struct region_observation){.name = slice_from_string(names[i]),
+                                        .is_well = true,
+                                        .clean_ms = 500 * SECOND,
+                                        .may_fail_back = true,
+                                        .load = 100,
+                                        .capacity = 200};
 }
 
 static bool decide(struct world *world)
 {
-    return regions_decide(&world->regions, &world->rules, world->sights, 3, world->now_ms);
+    return regions_decide(&world->regions, &world->rules, world->observations, 3,
+                          world->now_ms);
 }
 
 static void pass(struct world *world, uint64_t for_ms)
 {
     world->now_ms += for_ms;
     for (unsigned i = 0; i < 3; i++) {
-        struct region_observation *observation = &world->sights[i];
+        struct region_observation *observation = &world->observations[i];
         if (observation->is_well)
             observation->clean_ms += for_ms;
         else if (observation->absent_ms > 0)
@@ -70,33 +72,33 @@ static void pass(struct world *world, uint64_t for_ms)
 
 static void vanish(struct world *world, unsigned i)
 {
-    world->sights[i].is_well = false;
-    world->sights[i].clean_ms = world->sights[i].failing_ms = 0;
-    world->sights[i].absent_ms = 1;
+    world->observations[i].is_well = false;
+    world->observations[i].clean_ms = world->observations[i].failing_ms = 0;
+    world->observations[i].absent_ms = 1;
 }
 
 static void ail(struct world *world, unsigned i)
 {
     vanish(world, i);
-    world->sights[i].absent_ms = 0;
-    world->sights[i].failing_ms = 1;
+    world->observations[i].absent_ms = 0;
+    world->observations[i].failing_ms = 1;
 }
 
 static void heal(struct world *world, unsigned i)
 {
-    world->sights[i].is_well = true;
-    world->sights[i].absent_ms = world->sights[i].failing_ms = 0;
-    world->sights[i].clean_ms = 1;
+    world->observations[i].is_well = true;
+    world->observations[i].absent_ms = world->observations[i].failing_ms = 0;
+    world->observations[i].clean_ms = 1;
 }
 
 static enum region_phase phase(const struct world *world, unsigned i)
 {
-    return regions_phase(&world->regions, world->sights[i].name);
+    return regions_phase(&world->regions, world->observations[i].name);
 }
 
 static uint32_t share(const struct world *world, unsigned i)
 {
-    return regions_share(&world->regions, &world->rules, world->sights[i].name,
+    return regions_share(&world->regions, &world->rules, world->observations[i].name,
                          world->now_ms);
 }
 
@@ -104,11 +106,12 @@ static enum result order(struct world *world, enum region_order_type type, unsig
                          bool is_forced, struct error *err)
 {
     const struct region_order wanted = {.type = type,
-                                        .name = world->sights[i].name,
+                                        .name = world->observations[i].name,
                                         .over_ms = 5 * MINUTE,
                                         .is_forced = is_forced};
 
-    return regions_order(&world->regions, &wanted, world->sights, 3, world->now_ms, err);
+    return regions_order(&world->regions, &wanted, world->observations, 3, world->now_ms,
+                         err);
 }
 
 static void a_quiet_cluster_decides_nothing(void **state)
@@ -218,7 +221,7 @@ static void the_last_well_region_takes_over_whatever_it_was(void **state)
     world_init(&world);
     assert_int_equal(order(&world, REGION_EVACUATE, 2, true, &err), GW_OK);
     for (unsigned i = 0; i < 3; i++)
-        world.sights[i].may_fail_back = false;
+        world.observations[i].may_fail_back = false;
     vanish(&world, 0);
     vanish(&world, 1);
     assert_true(decide(&world));
@@ -286,7 +289,7 @@ static void orders_that_are_not_safe_are_refused_with_a_reason(void **state)
     (void)state;
     world_init(&world);
     for (unsigned i = 0; i < 3; i++)
-        world.sights[i].load = 150;
+        world.observations[i].load = 150;
     assert_int_equal(order(&world, REGION_EVACUATE, 1, false, &err), GW_CONFLICT);
     assert_non_null(strstr(err.text, "400"));
     assert_non_null(strstr(err.text, "450"));
@@ -311,7 +314,7 @@ static void a_deleted_region_leaves_nobody_without_traffic(void **state)
     vanish(&world, 0);
     vanish(&world, 1);
     assert_true(
-        regions_decide(&world.regions, &world.rules, world.sights, 2, world.now_ms));
+        regions_decide(&world.regions, &world.rules, world.observations, 2, world.now_ms));
     assert_true(phase(&world, 0) == REGION_ACTIVE || phase(&world, 1) == REGION_ACTIVE);
 }
 
@@ -323,8 +326,8 @@ static void sights_that_make_no_sense_change_nothing(void **state)
     world_init(&world);
     vanish(&world, 0);
     pass(&world, MINUTE);
-    assert_false(regions_decide(&world.regions, &world.rules, world.sights, 0, 0));
-    world.sights[1].name = world.sights[0].name;
+    assert_false(regions_decide(&world.regions, &world.rules, world.observations, 0, 0));
+    world.observations[1].name = world.observations[0].name;
     assert_false(decide(&world));
 }
 
@@ -335,8 +338,8 @@ static void check(const struct world *world, uint64_t seed, int step)
 
     for (unsigned i = 0; i < 3; i++) {
         has_active |= phase(world, i) == REGION_ACTIVE;
-        has_well |= world->sights[i].is_well;
-        is_served |= world->sights[i].is_well && share(world, i) > 0;
+        has_well |= world->observations[i].is_well;
+        is_served |= world->observations[i].is_well && share(world, i) > 0;
     }
     if (!has_active || (has_well && !is_served))
         fail_msg("seed %llu, step %d: active %d, well %d, served %d",
@@ -393,7 +396,7 @@ static void a_dead_region_has_no_room_for_anybody(void **state)
     world_init(&world);
     vanish(&world, 0);
     assert_int_equal(order(&world, REGION_EVACUATE, 2, false, &err), GW_CONFLICT);
-    world.sights[0].capacity = 0; /* as its nodes tell none any more */
+    world.observations[0].capacity = 0; /* as its nodes tell none any more */
     assert_int_equal(order(&world, REGION_EVACUATE, 2, false, &err), GW_CONFLICT);
     heal(&world, 0);
     assert_int_equal(order(&world, REGION_EVACUATE, 2, false, &err), GW_OK);
@@ -411,7 +414,7 @@ static void the_next_change_comes_when_it_was_foretold(void **state)
         else if (phase(&world, 0) == REGION_EVACUATED)
             heal(&world, 0);
         uint64_t next_ms =
-            regions_next_ms(&world.regions, &rules, &world.sights[0], world.now_ms);
+            regions_next_ms(&world.regions, &rules, &world.observations[0], world.now_ms);
         pass(&world, next_ms - world.now_ms - 1);
         assert_false(decide(&world));
         pass(&world, 1);

@@ -9,7 +9,7 @@
 
 static void assert_pace(uint64_t round_trip_ms, unsigned heartbeat_ms, unsigned election_ms)
 {
-    const struct member_shape shape = raft_settings_wanted(&control);
+    const struct member_settings shape = raft_settings_wanted(&control);
     const struct raft_timeouts raft_timeouts =
         raft_timeouts_of(&shape.raft_timeouts, round_trip_ms);
 
@@ -67,7 +67,7 @@ static void town_init(struct town *town)
 /* What the roster wants is done. Returns how many vote then. */
 static unsigned let_pass(struct town *town, uint64_t seconds)
 {
-    const struct member_shape shape = raft_settings_wanted(&control);
+    const struct member_settings shape = raft_settings_wanted(&control);
     unsigned voters = 0;
 
     for (uint64_t i = 0; i < 10 * seconds; i++) {

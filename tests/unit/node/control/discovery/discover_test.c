@@ -438,12 +438,12 @@ static void who_resolves_serves_what_it_found_once_all_do(void **state)
     follow(w, SERVICE("{name: app.test, port: 80, " TIMES "}"));
     passes(w, DISCOVER_OK, 1);
     comes_to(w, "app.test", false, "-");
-    discover_each_news(w->discover, take_news, &accord);
+    discover_each_unrecorded(w->discover, take_news, &accord);
     assert_int_equal(accord.index, 1);
     discover_agree(w->discover, agreed, &accord);
     comes_to(w, "app.test", false, "127.0.0.2");
     assert_true(discover_is_settled(w->discover));
-    discover_each_news(w->discover, take_news, &accord);
+    discover_each_unrecorded(w->discover, take_news, &accord);
     assert_int_equal(accord.index, 1);
     assert_int_equal(discover_counts(w->discover)->index, 1);
 }

@@ -31,7 +31,7 @@ static void alone_the_own_answer_counts(void **state)
     SERVES(&accord, 1); /* as after a restart */
     assert_true(dns_select_find(&accord, DISCOVER_ALONE, &second));
     SERVES(&accord, 2);
-    assert_false(dns_select_has_news(&accord, DISCOVER_ALONE));
+    assert_false(dns_select_has_unrecorded(&accord, DISCOVER_ALONE));
 }
 
 static void who_resolves_serves_a_response_once_it_is_agreed(void **state)
@@ -43,10 +43,10 @@ static void who_resolves_serves_a_response_once_it_is_agreed(void **state)
     dns_select_agree(&accord, DISCOVER_RESOLVES, &first, 7);
     assert_false(dns_select_find(&accord, DISCOVER_RESOLVES, &second));
     SERVES(&accord, 1);
-    assert_true(dns_select_has_news(&accord, DISCOVER_RESOLVES));
+    assert_true(dns_select_has_unrecorded(&accord, DISCOVER_RESOLVES));
     assert_true(dns_select_agree(&accord, DISCOVER_RESOLVES, &second, 9));
     SERVES(&accord, 2);
-    assert_false(dns_select_has_news(&accord, DISCOVER_RESOLVES));
+    assert_false(dns_select_has_unrecorded(&accord, DISCOVER_RESOLVES));
     assert_false(dns_select_agree(&accord, DISCOVER_RESOLVES, &second, 9));
 }
 
@@ -60,7 +60,7 @@ static void a_response_of_an_earlier_lease_is_no_news(void **state)
     dns_select_turn(&accord, DISCOVER_RESOLVES, DISCOVER_FOLLOWS, 1000);
     dns_select_agree(&accord, DISCOVER_FOLLOWS, &second, 9);
     dns_select_turn(&accord, DISCOVER_FOLLOWS, DISCOVER_RESOLVES, 2000);
-    assert_false(dns_select_has_news(&accord, DISCOVER_RESOLVES));
+    assert_false(dns_select_has_unrecorded(&accord, DISCOVER_RESOLVES));
 }
 
 static void who_comes_back_keeps_what_he_found_for_a_moment(void **state)
@@ -74,9 +74,9 @@ static void who_comes_back_keeps_what_he_found_for_a_moment(void **state)
     SERVES(&accord, 1);
     dns_select_find(&accord, DISCOVER_ALONE, &second);
     dns_select_turn(&accord, DISCOVER_ALONE, DISCOVER_FOLLOWS, 10000);
-    assert_false(dns_select_look(&accord, DISCOVER_FOLLOWS, 14999));
+    assert_false(dns_select_update(&accord, DISCOVER_FOLLOWS, 14999));
     SERVES(&accord, 2);
-    assert_true(dns_select_look(&accord, DISCOVER_FOLLOWS, 15000));
+    assert_true(dns_select_update(&accord, DISCOVER_FOLLOWS, 15000));
     SERVES(&accord, 1);
 }
 
@@ -90,7 +90,7 @@ static void what_is_agreed_again_ends_that_moment(void **state)
     dns_select_find(&accord, DISCOVER_ALONE, &second);
     dns_select_turn(&accord, DISCOVER_ALONE, DISCOVER_RESOLVES, 10000);
     /* What it found a moment ago is news for the others. */
-    assert_true(dns_select_has_news(&accord, DISCOVER_RESOLVES));
+    assert_true(dns_select_has_unrecorded(&accord, DISCOVER_RESOLVES));
     assert_true(dns_select_agree(&accord, DISCOVER_RESOLVES, &third, 9));
     SERVES(&accord, 3);
 }
@@ -103,7 +103,7 @@ static void without_an_accord_what_there_was_stays(void **state)
 
     dns_select_find(&accord, DISCOVER_ALONE, &first);
     dns_select_turn(&accord, DISCOVER_ALONE, DISCOVER_FOLLOWS, 1000);
-    assert_false(dns_select_look(&accord, DISCOVER_FOLLOWS, 90000));
+    assert_false(dns_select_update(&accord, DISCOVER_FOLLOWS, 90000));
     SERVES(&accord, 1);
     dns_select_agree(&accord, DISCOVER_FOLLOWS, &first, 7);
     assert_false(dns_select_agree(&accord, DISCOVER_FOLLOWS, NULL, 0));

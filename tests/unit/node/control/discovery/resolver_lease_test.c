@@ -16,7 +16,7 @@ static void each_region_has_one_of_its_own(void **state)
     struct resolver_leases leases = {.count = 0};
     (void)state;
 
-    assert_true(resolver_leases_look(&leases, nodes, 3));
+    assert_true(resolver_leases_update(&leases, nodes, 3));
     assert_int_equal(leases.count, 2);
     assert_true(resolver_leases_of(&leases, EU) == 1 ||
                 resolver_leases_of(&leases, EU) == 3);
@@ -31,14 +31,14 @@ static void it_stays_who_it_is_until_it_is_gone(void **state)
     struct resolver_leases leases = {.count = 0};
     (void)state;
 
-    resolver_leases_look(&leases, nodes, 3);
+    resolver_leases_update(&leases, nodes, 3);
     uint64_t first = resolver_leases_of(&leases, EU);
-    nodes[first - 1].can = false;
-    assert_true(resolver_leases_look(&leases, nodes, 3));
+    nodes[first - 1].is_eligible = false;
+    assert_true(resolver_leases_update(&leases, nodes, 3));
     uint64_t second = resolver_leases_of(&leases, EU);
     assert_true(second != 0 && second != first);
-    nodes[first - 1].can = true; /* who comes back does not take it back */
-    assert_false(resolver_leases_look(&leases, nodes, 3));
+    nodes[first - 1].is_eligible = true; /* who comes back does not take it back */
+    assert_false(resolver_leases_update(&leases, nodes, 3));
     assert_int_equal(resolver_leases_of(&leases, EU), second);
 }
 
@@ -48,14 +48,14 @@ static void who_gets_no_answers_gives_it_on_to_who_may(void **state)
     struct resolver_leases leases = {.count = 0};
     (void)state;
 
-    resolver_leases_look(&leases, nodes, 2);
+    resolver_leases_update(&leases, nodes, 2);
     uint64_t first = resolver_leases_of(&leases, EU);
-    nodes[first - 1].ails = true;
-    assert_true(resolver_leases_look(&leases, nodes, 2));
+    nodes[first - 1].is_failing = true;
+    assert_true(resolver_leases_update(&leases, nodes, 2));
     uint64_t second = resolver_leases_of(&leases, EU);
     assert_int_equal(second, 3 - first);
-    nodes[second - 1].ails = true; /* all fail: the nodes are not the cause */
-    assert_false(resolver_leases_look(&leases, nodes, 2));
+    nodes[second - 1].is_failing = true; /* all fail: the nodes are not the cause */
+    assert_false(resolver_leases_update(&leases, nodes, 2));
 }
 
 static void without_nodes_a_region_has_none(void **state)
@@ -64,11 +64,11 @@ static void without_nodes_a_region_has_none(void **state)
     struct resolver_leases leases = {.count = 0};
     (void)state;
 
-    resolver_leases_look(&leases, nodes, 1);
-    nodes[0].can = false;
-    assert_true(resolver_leases_look(&leases, nodes, 1));
+    resolver_leases_update(&leases, nodes, 1);
+    nodes[0].is_eligible = false;
+    assert_true(resolver_leases_update(&leases, nodes, 1));
     assert_int_equal(leases.count, 0);
-    assert_false(resolver_leases_look(&leases, nodes, 1));
+    assert_false(resolver_leases_update(&leases, nodes, 1));
 }
 
 int main(void)

@@ -118,8 +118,8 @@ static const struct limit_case cases[] = {
 static const struct limit_case constants[] = {
     {"certificates in a chain", CHAIN_MAX},
     {"addresses of one name in a `dns` list", DISCOVER_ADDRESSES_MAX},
-    {"Listeners of a node with SRV records", CHART_PORTS},
-    {"`entry.addresses` of one family in `gwd.yaml`", CHART_ADDRESSES},
+    {"Listeners of a node with SRV records", NODE_TABLE_PORTS},
+    {"`entry.addresses` of one family in `gwd.yaml`", NODE_TABLE_ADDRESSES},
     {"nodes of a cluster", NODES_LIMIT},
     {"locality and priority tiers with gradual `spill`", SPILL_TIERS},
     {"conditions that the leader tracks for events", ACTIVE_ALERTS_MAX},
@@ -513,7 +513,7 @@ static void doctor_reports_entry_addresses_that_are_not_announced(void **state)
     findings->control = &control;
     control.options.entry.addresses = addresses;
     for (size_t excess = 0; excess <= 1; excess++) {
-        control.options.entry.address_count = 1 + CHART_ADDRESSES + excess;
+        control.options.entry.address_count = 1 + NODE_TABLE_ADDRESSES + excess;
         doctor_check_node_limits(findings);
         assert_int_equal(findings->count, excess);
     }

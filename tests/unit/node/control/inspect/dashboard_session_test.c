@@ -17,7 +17,7 @@ static int setup(void **state)
     return 0;
 }
 
-static struct dashboard_grounds grounds;
+static struct dashboard_credentials grounds;
 
 static void a_code_opens_once(void **state)
 {

@@ -46,13 +46,13 @@ static const char *told(void)
 {
     static char text[65536];
     struct buffer out;
-    struct emit emit;
+    struct json_writer writer;
 
     buffer_init(&out, 0);
-    emit_init(&emit, &out, false);
-    emit_object(&emit);
-    traffic_emit(&traffic, &emit);
-    emit_object_end(&emit);
+    json_writer_init(&writer, &out, false);
+    json_write_object(&writer);
+    traffic_emit(&traffic, &writer);
+    json_write_object_end(&writer);
     snprintf(text, sizeof text, "%.*s", SLICE_ARG(buffer_slice(&out)));
     buffer_deinit(&out);
     return text;
@@ -62,20 +62,20 @@ static void what_was_before_the_first_look_is_no_rate(void **state)
 {
     (void)state;
     answer("shop", "2xx", 1000, 500);
-    assert_true(traffic_look(&traffic, metrics, 1000));
+    assert_true(traffic_update(&traffic, metrics, 1000));
     assert_non_null(strstr(told(), "\"traffic\":{\"rate\":0.00"));
     answer("shop", "2xx", 20, 500);
-    assert_true(traffic_look(&traffic, metrics, 3000));
+    assert_true(traffic_update(&traffic, metrics, 3000));
     assert_non_null(strstr(told(), "\"traffic\":{\"rate\":10.00"));
 }
 
 static void what_fails_comes_first(void **state)
 {
     (void)state;
-    traffic_look(&traffic, metrics, 1000);
+    traffic_update(&traffic, metrics, 1000);
     answer("busy", "2xx", 500, 500);
     answer("sick", "5xx", 2, 500);
-    traffic_look(&traffic, metrics, 2000);
+    traffic_update(&traffic, metrics, 2000);
     const char *text = told();
     const char *sick = strstr(text, "\"name\":\"sick\",\"rate\":2.00,\"refused\":0.00,"
                                     "\"failed\":2.00");
@@ -93,9 +93,9 @@ static void who_was_called_off_has_not_failed(void **state)
     metric_label(&labels, "outcome", SLICE("cancelled"));
     struct metric_cell *cell = metrics_counter(metrics, "gw_upstream_requests_total",
                                                "Attempts.", buffer_slice(&labels), 0);
-    traffic_look(&traffic, metrics, 1000);
+    traffic_update(&traffic, metrics, 1000);
     metric_add(cell, 5);
-    traffic_look(&traffic, metrics, 2000);
+    traffic_update(&traffic, metrics, 2000);
     assert_non_null(strstr(told(), "\"name\":\"hedged\",\"rate\":0.00,\"refused\":0.00,"
                                    "\"failed\":0.00"));
     buffer_deinit(&labels);
@@ -104,19 +104,19 @@ static void who_was_called_off_has_not_failed(void **state)
 static void a_rate_fades_when_requests_cease(void **state)
 {
     (void)state;
-    traffic_look(&traffic, metrics, 1000);
+    traffic_update(&traffic, metrics, 1000);
     answer("shop", "2xx", 100, 500);
     for (uint64_t now_ms = 2000; now_ms <= 32000; now_ms += 1000)
-        traffic_look(&traffic, metrics, now_ms);
+        traffic_update(&traffic, metrics, now_ms);
     assert_non_null(strstr(told(), "\"name\":\"shop\",\"rate\":0.0"));
 }
 
 static void latency_is_read_out_of_the_buckets(void **state)
 {
     (void)state;
-    traffic_look(&traffic, metrics, 1000);
+    traffic_update(&traffic, metrics, 1000);
     answer("shop", "2xx", 100, 20000); /* between 10 and 25 ms */
-    traffic_look(&traffic, metrics, 2000);
+    traffic_update(&traffic, metrics, 2000);
     assert_non_null(strstr(told(), "\"p50Ms\":17.50,\"p99Ms\":24.85"));
 }
 
@@ -142,12 +142,12 @@ static void of_many_routes_the_rest_is_counted(void **state)
     (void)state;
     char name[16];
 
-    traffic_look(&traffic, metrics, 1000);
-    for (int i = 0; i < TRAFFIC_ROWS_TOLD + 7; i++) {
+    traffic_update(&traffic, metrics, 1000);
+    for (int i = 0; i < TRAFFIC_ROWS_MAX + 7; i++) {
         snprintf(name, sizeof name, "r%d", i);
         answer(name, "2xx", 1, 500);
     }
-    traffic_look(&traffic, metrics, 2000);
+    traffic_update(&traffic, metrics, 2000);
     assert_non_null(strstr(told(), "\"routesMore\":7"));
 }
 

@@ -18,7 +18,7 @@ static void every_socket_is_somebodys_and_shares_are_even(void **state)
             for (size_t s = 0; s < sockets; s++) {
                 unsigned holders = 0;
                 for (unsigned w = 0; w < workers; w++) {
-                    bool is_its = listen_sockets_are_of(s, sockets, w, workers);
+                    bool is_its = listen_sockets_is_assigned(s, sockets, w, workers);
                     holders += is_its;
                     of_worker[w] += is_its;
                 }

@@ -131,7 +131,7 @@ static void listen_with(const char *fields)
 {
     static const struct secret_keys keys;
     struct error err = ERROR_NONE;
-    struct tls_maker maker;
+    struct tls_contexts maker;
     struct catalog catalog;
     char text[512];
 
@@ -144,11 +144,11 @@ static void listen_with(const char *fields)
     const struct resource *listener = put(&catalog, text);
     tls_server_unref(serve);
     serve = NULL;
-    tls_maker_init(&maker);
-    tls_maker_begin(&maker, &keys);
+    tls_contexts_init(&maker);
+    tls_contexts_begin(&maker, &keys);
     if (maker.hooks.serve(maker.hooks.owner, &catalog, listener, &serve, &err) != GW_OK)
         fail_msg("the configuration is refused: %s", err.text);
-    tls_maker_deinit(&maker);
+    tls_contexts_deinit(&maker);
     catalog_deinit(&catalog);
 }
 

@@ -25,7 +25,7 @@ struct party {
 };
 
 static struct party shop, stranger;
-static struct tls_maker maker;
+static struct tls_contexts maker;
 static struct compile_options options = {.tls = &maker.hooks};
 static SSL_CTX *server_rules;
 static SSL *server; /* of the last handshake */
@@ -63,7 +63,7 @@ static int set_up(void **state)
     party_open(&shop, SLICE("shop.example"));
     party_open(&stranger, SLICE("stranger.example"));
     options.health_state = health_state_new();
-    tls_maker_init(&maker);
+    tls_contexts_init(&maker);
     server_rules = SSL_CTX_new(TLS_server_method());
     SSL_CTX_use_certificate(server_rules, shop.certificate);
     SSL_CTX_use_PrivateKey(server_rules, shop.key);
@@ -76,7 +76,7 @@ static int tear_down(void **state)
     SSL_free(server);
     server = NULL;
     SSL_CTX_free(server_rules);
-    tls_maker_deinit(&maker);
+    tls_contexts_deinit(&maker);
     health_state_free(options.health_state);
     party_close(&shop);
     party_close(&stranger);
@@ -106,8 +106,9 @@ static bool shakes_hands(struct runtime_config *runtime)
     ERR_clear_error();
     SSL_free(client);
     runtime_config_unref(runtime);
-    tls_maker_deinit(&maker); /* it knows Services by their revisions, and here are none */
-    tls_maker_init(&maker);
+    tls_contexts_deinit(
+        &maker); /* it knows Services by their revisions, and here are none */
+    tls_contexts_init(&maker);
     return content == 2;
 }
 

@@ -12,7 +12,7 @@
 #include <openssl/ssl.h>
 
 static struct catalog catalog;
-static struct tls_maker maker;
+static struct tls_contexts maker;
 static struct error err;
 static X509 *made[2];
 
@@ -20,14 +20,14 @@ static int begin(void **state)
 {
     (void)state;
     catalog_init(&catalog);
-    tls_maker_init(&maker);
+    tls_contexts_init(&maker);
     return 0;
 }
 
 static int end(void **state)
 {
     (void)state;
-    tls_maker_deinit(&maker);
+    tls_contexts_deinit(&maker);
     catalog_deinit(&catalog);
     certificate_free(made[0]);
     certificate_free(made[1]);
@@ -83,7 +83,7 @@ static int shown_for(const char *host)
 
     put_object(&catalog, GW "kind: Listener\nmetadata: {name: l}\n"
                             "spec: {bind: ':8443', tls: {certificates: [c0, c1]}}\n");
-    tls_maker_begin(&maker, &(struct secret_keys){0});
+    tls_contexts_begin(&maker, &(struct secret_keys){0});
     if (maker.hooks.serve(maker.hooks.owner, &catalog, catalog_any(&catalog, KIND_LISTENER),
                           &serve, &err) != GW_OK)
         return -1;
@@ -152,14 +152,14 @@ static void an_internal_certificate_is_issued_for_its_lifetime(void **state)
     change_deinit(&change);
     put_object(&catalog, GW "kind: Listener\nmetadata: {name: l}\n"
                             "spec: {bind: ':8443', tls: {certificates: [c]}}\n");
-    tls_maker_begin(&maker, &(struct secret_keys){0});
+    tls_contexts_begin(&maker, &(struct secret_keys){0});
     assert_int_equal(maker.hooks.serve(maker.hooks.owner, &catalog,
                                        catalog_any(&catalog, KIND_LISTENER), &serve, &err),
                      GW_OK);
     tls_server_each(serve, note_expiry, &until_ms);
     maker.hooks.unserve(serve);
     assert_in_range(until_ms, before_ms + 2 * hour_ms - 1000, time_wall_ms() + 2 * hour_ms);
-    assert_false(tls_maker_is_stale(&maker));
+    assert_false(tls_contexts_is_stale(&maker));
 }
 
 int main(void)

@@ -31,12 +31,12 @@ static void begin(const char *yaml)
     region_act_pack(&entry, &seen);
     assert_true(region_act_unpack(buffer_slice(&entry), &act));
     assert_int_equal(act.observation_count, 2);
-    act.sights[EU].is_well = act.sights[US].is_well = true;
+    act.observations[EU].is_well = act.observations[US].is_well = true;
 }
 
 static uint32_t seconds_until(enum region_phase phase)
 {
-    struct region_observation *us = &act.sights[US];
+    struct region_observation *us = &act.observations[US];
     uint32_t seconds = 0;
 
     while (seconds < NEVER &&
@@ -44,7 +44,8 @@ static uint32_t seconds_until(enum region_phase phase)
         seconds++;
         now_ms += 1000;
         *(us->is_well ? &us->clean_ms : &us->absent_ms) += 1000;
-        regions_decide(&region_state(&control)->decided, &act.rules, act.sights, 2, now_ms);
+        regions_decide(&region_state(&control)->decided, &act.rules, act.observations, 2,
+                       now_ms);
     }
     return seconds;
 }
@@ -52,16 +53,16 @@ static uint32_t seconds_until(enum region_phase phase)
 /* Region "us" becomes unreachable. Returns the seconds until it is evacuated. */
 static uint32_t goes_after(void)
 {
-    act.sights[US].is_well = false;
-    act.sights[US].clean_ms = 0;
+    act.observations[US].is_well = false;
+    act.observations[US].clean_ms = 0;
     return seconds_until(REGION_EVACUATED);
 }
 
 /* It is well again: after how many seconds does it get traffic? */
 static uint32_t returns_after(void)
 {
-    act.sights[US].is_well = true;
-    act.sights[US].absent_ms = 0;
+    act.observations[US].is_well = true;
+    act.observations[US].absent_ms = 0;
     return seconds_until(REGION_RECOVERING);
 }
 
@@ -134,7 +135,7 @@ static void traffic_returns_by_the_steps_each_for_its_time(void **state)
     flaps(1);
     for (unsigned second = 0; second < 8 * 7; second++) {
         assert_int_equal(share(), shares[second / 7]);
-        regions_decide(&region_state(&control)->decided, &act.rules, act.sights, 2,
+        regions_decide(&region_state(&control)->decided, &act.rules, act.observations, 2,
                        now_ms += 1000);
     }
     assert_int_equal(share(), REGION_SHARE_ALL);
@@ -185,9 +186,9 @@ static enum result evacuate_with(uint64_t load)
     const struct region_order order = {.type = REGION_EVACUATE, .name = SLICE("us")};
     struct error err = ERROR_NONE;
 
-    act.sights[US].load = load;
-    return regions_order(&region_state(&control)->decided, &order, act.sights, 2, now_ms,
-                         &err);
+    act.observations[US].load = load;
+    return regions_order(&region_state(&control)->decided, &order, act.observations, 2,
+                         now_ms, &err);
 }
 
 static void nobody_is_evacuated_into_a_region_without_the_capacity(void **state)

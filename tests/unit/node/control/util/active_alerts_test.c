@@ -12,7 +12,7 @@
 static void recall(struct active_alerts *active_alerts, enum event_type type,
                    struct slice object, struct slice value)
 {
-    active_alerts_recall(active_alerts,
+    active_alerts_replay(active_alerts,
                          &(struct event){.type = type, .object = object, .value = value});
 }
 
@@ -22,17 +22,18 @@ static void it_is_told_once_and_once_more_when_it_is_over(void **state)
     (void)state;
 
     assert_false(
-        active_alerts_are_news(&active_alerts, EVENT_DISK_LOW, NODE, SLICE("enough")));
-    assert_true(active_alerts_are_news(&active_alerts, EVENT_DISK_LOW, NODE, SLICE("low")));
+        active_alerts_has_changed(&active_alerts, EVENT_DISK_LOW, NODE, SLICE("enough")));
+    assert_true(
+        active_alerts_has_changed(&active_alerts, EVENT_DISK_LOW, NODE, SLICE("low")));
     recall(&active_alerts, EVENT_DISK_LOW, NODE, SLICE("low"));
     assert_false(
-        active_alerts_are_news(&active_alerts, EVENT_DISK_LOW, NODE, SLICE("low")));
-    assert_true(active_alerts_are_news(&active_alerts, EVENT_DISK_LOW, SLICE("node/us-2"),
-                                       SLICE("low")));
-    assert_true(active_alerts_are_news(&active_alerts, EVENT_DIVERGENCE, NODE,
-                                       SLICE("quarantined")));
+        active_alerts_has_changed(&active_alerts, EVENT_DISK_LOW, NODE, SLICE("low")));
+    assert_true(active_alerts_has_changed(&active_alerts, EVENT_DISK_LOW,
+                                          SLICE("node/us-2"), SLICE("low")));
+    assert_true(active_alerts_has_changed(&active_alerts, EVENT_DIVERGENCE, NODE,
+                                          SLICE("quarantined")));
     assert_true(
-        active_alerts_are_news(&active_alerts, EVENT_DISK_LOW, NODE, SLICE("enough")));
+        active_alerts_has_changed(&active_alerts, EVENT_DISK_LOW, NODE, SLICE("enough")));
     recall(&active_alerts, EVENT_DISK_LOW, NODE, SLICE("enough"));
     assert_int_equal(active_alerts.count, 0);
 }
@@ -44,12 +45,12 @@ static void what_gets_worse_is_told_again(void **state)
     (void)state;
 
     recall(&active_alerts, EVENT_CERTIFICATE_EXPIRING, shop, SLICE("expiring"));
-    assert_true(active_alerts_are_news(&active_alerts, EVENT_CERTIFICATE_EXPIRING, shop,
-                                       SLICE("expired")));
+    assert_true(active_alerts_has_changed(&active_alerts, EVENT_CERTIFICATE_EXPIRING, shop,
+                                          SLICE("expired")));
     recall(&active_alerts, EVENT_CERTIFICATE_EXPIRING, shop, SLICE("expired"));
     assert_int_equal(active_alerts.count, 1);
-    assert_false(active_alerts_are_news(&active_alerts, EVENT_CERTIFICATE_EXPIRING, shop,
-                                        SLICE("expired")));
+    assert_false(active_alerts_has_changed(&active_alerts, EVENT_CERTIFICATE_EXPIRING, shop,
+                                           SLICE("expired")));
 }
 
 static void other_events_are_none_of_them(void **state)
@@ -75,9 +76,9 @@ static void with_too_many_nothing_more_is_told(void **state)
     }
     assert_int_equal(active_alerts.count, ACTIVE_ALERTS_MAX);
     assert_false(
-        active_alerts_are_news(&active_alerts, EVENT_DISK_LOW, NODE, SLICE("low")));
-    assert_true(active_alerts_are_news(&active_alerts, EVENT_CERTIFICATE_EXPIRING,
-                                       SLICE("certificate/0"), SLICE("renewed")));
+        active_alerts_has_changed(&active_alerts, EVENT_DISK_LOW, NODE, SLICE("low")));
+    assert_true(active_alerts_has_changed(&active_alerts, EVENT_CERTIFICATE_EXPIRING,
+                                          SLICE("certificate/0"), SLICE("renewed")));
 }
 
 int main(void)

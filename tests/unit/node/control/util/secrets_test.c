@@ -55,40 +55,40 @@ static struct change change_of(const char *name, const char *form, struct slice 
     struct change change;
     struct arena arena;
     struct buffer json;
-    struct emit emit;
+    struct json_writer writer;
 
     arena_init(&arena, 0, 0);
     buffer_init(&json, 0);
-    emit_init(&emit, &json, false);
-    emit_object(&emit);
-    emit_key(&emit, "objects");
-    emit_array(&emit);
-    emit_object(&emit);
-    emit_key(&emit, "apiVersion");
-    emit_cstring(&emit, "gw/v1");
-    emit_key(&emit, "kind");
-    emit_cstring(&emit, "Certificate");
-    emit_key(&emit, "metadata");
-    emit_object(&emit);
-    emit_key(&emit, "name");
-    emit_cstring(&emit, name);
-    emit_object_end(&emit);
-    emit_key(&emit, "spec");
-    emit_object(&emit);
-    emit_key(&emit, "chain");
-    emit_object(&emit);
-    emit_key(&emit, "inline");
-    emit_string(&emit, buffer_slice(&chain_pem));
-    emit_object_end(&emit);
-    emit_key(&emit, "key");
-    emit_object(&emit);
-    emit_key(&emit, form);
-    emit_string(&emit, text);
-    emit_object_end(&emit);
-    emit_object_end(&emit);
-    emit_object_end(&emit);
-    emit_array_end(&emit);
-    emit_object_end(&emit);
+    json_writer_init(&writer, &json, false);
+    json_write_object(&writer);
+    json_write_key(&writer, "objects");
+    json_write_array(&writer);
+    json_write_object(&writer);
+    json_write_key(&writer, "apiVersion");
+    json_write_cstring(&writer, "gw/v1");
+    json_write_key(&writer, "kind");
+    json_write_cstring(&writer, "Certificate");
+    json_write_key(&writer, "metadata");
+    json_write_object(&writer);
+    json_write_key(&writer, "name");
+    json_write_cstring(&writer, name);
+    json_write_object_end(&writer);
+    json_write_key(&writer, "spec");
+    json_write_object(&writer);
+    json_write_key(&writer, "chain");
+    json_write_object(&writer);
+    json_write_key(&writer, "inline");
+    json_write_string(&writer, buffer_slice(&chain_pem));
+    json_write_object_end(&writer);
+    json_write_key(&writer, "key");
+    json_write_object(&writer);
+    json_write_key(&writer, form);
+    json_write_string(&writer, text);
+    json_write_object_end(&writer);
+    json_write_object_end(&writer);
+    json_write_object_end(&writer);
+    json_write_array_end(&writer);
+    json_write_object_end(&writer);
     diagnostics_init(&diagnostics);
     change_init(&change);
     assert_true(
@@ -132,8 +132,8 @@ static size_t settle(struct change *change, const struct catalog *before, bool r
     struct diagnostics diagnostics;
 
     diagnostics_init(&diagnostics);
-    secrets_settle(&keys, change, before, &(struct secret_author){.is_rotation = rotates},
-                   &diagnostics);
+    secrets_seal_change(&keys, change, before,
+                        &(struct secret_author){.is_rotation = rotates}, &diagnostics);
     size_t errors = diagnostics.errors;
     diagnostics_deinit(&diagnostics);
     return errors;
@@ -146,7 +146,7 @@ static struct buffer given(const struct seal_key *key, struct slice plain)
 
     buffer_init(&text, 0);
     seal_public_key(key, public_key);
-    assert_int_equal(secret_give(public_key, plain, &text, &err), GW_OK);
+    assert_int_equal(secret_seal_for_cluster(public_key, plain, &text, &err), GW_OK);
     return text;
 }
 
@@ -285,8 +285,8 @@ static void opens_at(const char *path, const struct change *change, struct slice
     bool is_old;
 
     buffer_init(&plain, SECRET_MAX);
-    assert_int_equal(secret_open(&keys, secret_place(resource, path, place), text, &plain,
-                                 &is_old, &err),
+    assert_int_equal(secret_open(&keys, secret_location(resource, path, place), text,
+                                 &plain, &is_old, &err),
                      GW_OK);
     assert_true(slice_equal(buffer_slice(&plain), buffer_slice(&chain_pem)));
     buffer_deinit(&plain);

@@ -28,7 +28,7 @@ static int end(void **state)
 
 static bool call(const struct rate_rule *rule, uint64_t key, uint64_t now_ns)
 {
-    struct rate_answer answer = rate_table_ask(&table, rule, key, 1, now_ns);
+    struct rate_decision answer = rate_table_ask(&table, rule, key, 1, now_ns);
     if (answer.is_admitted)
         rate_table_take(&table, rule, key, 1, now_ns);
     return answer.is_admitted;
@@ -70,7 +70,7 @@ static void callers_are_told_apart(void **state)
 
 static void a_response_says_what_is_left_and_when_to_come_again(void **state)
 {
-    struct rate_answer answer = rate_table_ask(&table, &ten_a_second, 7, 4, SECOND);
+    struct rate_decision answer = rate_table_ask(&table, &ten_a_second, 7, 4, SECOND);
     (void)state;
     assert_true(answer.is_admitted);
     assert_int_equal(answer.remaining, 6);

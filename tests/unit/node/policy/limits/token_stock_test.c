@@ -200,7 +200,7 @@ static void only_the_owner_finds_a_client_over_its_limit(void **state)
         token_stock_ask(&stock, &rule, KEY, now_ns, now_ns, &should_wait).is_undecided);
     assert_false(should_wait);
     assert_int_equal(admitted_after_apply(rule, KEY), BURST);
-    const struct rate_answer answer =
+    const struct rate_decision answer =
         token_stock_ask(&stock, &rule, KEY, now_ns, now_ns, &should_wait);
     assert_false(answer.is_admitted || answer.is_undecided);
 }

@@ -93,7 +93,7 @@ static void a_lowered_limit_leaves_no_debt_and_can_be_raised_again(void **state)
     (void)state;
     assert_int_equal(admitted(rate(100, HOUR_MS), KEY, 80), 80);
     apply();
-    const struct rate_answer answer = usage_table_ask(&table, &low, KEY, 1, now);
+    const struct rate_decision answer = usage_table_ask(&table, &low, KEY, 1, now);
     assert_false(answer.is_admitted);
     assert_int_equal(answer.retry_ns, 360 * NS_IN_SECOND);
     apply();

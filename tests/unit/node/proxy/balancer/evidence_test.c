@@ -37,7 +37,7 @@ static void start(const char *route)
     start_at(origin.port, "", route);
 }
 
-static void hear(void *owner, const struct health_state_news *news)
+static void hear(void *owner, const struct health_outcomes *news)
 {
     (void)owner;
     bad_count += news->bad;
@@ -48,7 +48,7 @@ static void hear(void *owner, const struct health_state_news *news)
 static bool is_booked_as_failure(void)
 {
     bad_count = 0;
-    health_state_look(gateway.health_state, hear, NULL);
+    health_state_collect(gateway.health_state, hear, NULL);
     return bad_count > 0;
 }
 

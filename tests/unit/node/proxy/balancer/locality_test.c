@@ -107,7 +107,7 @@ static struct health_slot *slot_of(const char *service, uint16_t port)
 
 static void take_out(const char *service, uint16_t port)
 {
-    health_slot_say(slot_of(service, port), &(struct health_slot_word){.share = 0});
+    health_slot_publish(slot_of(service, port), &(struct health_decision){.share = 0});
 }
 
 /* The same requests then leave the region with `prefer`, so the scene does tempt them. */
@@ -158,8 +158,8 @@ static void panic_spills_nothing(void **state)
     scene.service = "panic: {mode: spill}";
     apply("strict");
     take_out("s", home.port);
-    health_slot_say(slot_of("s", 0), &(struct health_slot_word){.share = HEALTH_STATE_ALL,
-                                                                .is_panic = true});
+    health_slot_publish(slot_of("s", 0), &(struct health_decision){
+                                             .share = HEALTH_STATE_ALL, .is_panic = true});
     assert_only_strict_stays(GET("/"));
 }
 
@@ -167,7 +167,7 @@ static void an_evacuated_region_keeps_its_requests(void **state)
 {
     (void)state;
     apply("strict");
-    health_state_say_regions(gateway.health_state,
+    health_state_set_regions(gateway.health_state,
                              health_state_region_bit(gateway.health_state, SLICE("eu")), 0);
     assert_only_strict_stays(GET("/"));
 }

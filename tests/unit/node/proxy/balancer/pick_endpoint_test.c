@@ -30,7 +30,7 @@ static struct scene {
     struct service_live live;
     struct worker_config_service service;
     struct downstream downstream;
-    struct peer peer;
+    struct client_info peer;
     struct exchange exchange;
     uint64_t now_us;
 } scene;
@@ -305,7 +305,7 @@ static void an_ejected_endpoint_is_used_while_all_others_fail(void **state)
     configure(PAIR(""));
     struct health_slot *ejected = scene.service.target->endpoints[0].health_state;
     scene.exchange.client = 1;
-    health_slot_say(ejected, &(struct health_slot_word){.allows_extra_trials = true});
+    health_slot_publish(ejected, &(struct health_decision){.allows_extra_trials = true});
     assert_int_equal(calls_to(0), 0);
     record_run(1, false, 2); /* the failures of one other client */
     assert_int_equal(calls_to(0), 0);
@@ -314,13 +314,13 @@ static void an_ejected_endpoint_is_used_while_all_others_fail(void **state)
     record_run(0, true, 1);
     assert_int_equal(calls_to(0), 1000);
 
-    health_slot_say(ejected,
-                    &(struct health_slot_word){.share = 1000, .allows_extra_trials = true});
+    health_slot_publish(
+        ejected, &(struct health_decision){.share = 1000, .allows_extra_trials = true});
     assert_int_equal(calls_to(0), 1000);
     health_slot_set(ejected, HEALTH_STATE_DOWN); /* by its checks, or by an operator */
     assert_int_equal(calls_to(0), 0);
 
-    health_slot_say(ejected, &(struct health_slot_word){.allows_extra_trials = true});
+    health_slot_publish(ejected, &(struct health_decision){.allows_extra_trials = true});
     scene.now_us += SECOND;
     assert_int_equal(calls_to(1), 1);
     record_run(1, true, 1);

@@ -381,9 +381,9 @@ static void a_deny_list_or_a_ban_ends_an_open_connection(void **state)
     expect(kept_upstream, "ping", 4);
 
     assert_true(cidr_parse(SLICE("127.0.0.0/8"), &loopback));
-    struct banned *banned = banned_new(NULL, &loopback, 1);
+    struct ban_set *banned = ban_set_new(NULL, &loopback, 1);
     worker_ban(gateway.worker, banned);
-    banned_unref(banned);
+    ban_set_unref(banned);
     assert_revoked(&kept, kept_upstream, "banned");
     worker_ban(gateway.worker, NULL);
     publish("", "");

@@ -201,8 +201,8 @@ static void what_health_refuses_names_its_verdict(void **state)
 {
     struct health_slot *slot = health_slot_find(gateway.health_state, SLICE("one"));
     (void)state;
-    health_slot_say(
-        slot, &(struct health_slot_word){.verdict = 77, .by = HEALTH_STATE_BY_OPERATOR});
+    health_slot_publish(
+        slot, &(struct health_decision){.verdict = 77, .by = HEALTH_STATE_BY_OPERATOR});
     assert_int_equal(ask_status(gateway.port, GET("/refused")), 503);
     health_slot_set(slot, HEALTH_STATE_UP);
     health_slot_unref(gateway.health_state, slot);

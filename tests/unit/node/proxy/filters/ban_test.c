@@ -38,8 +38,8 @@ static int tear_down(void **state)
 
 static bool is_anybody_handed_over(void)
 {
-    struct strike strike;
-    return failure_table_take(&gateway_shared_counters->strikes, &strike);
+    struct ban_candidate strike;
+    return failure_table_take(&gateway_shared_counters->failures, &strike);
 }
 
 /* One request from the client. It is recorded after the response and before the
@@ -162,12 +162,12 @@ static void failures_add_up_within_the_window(void **state)
     struct runtime_config *runtime =
         gateway_compile(&gateway, yaml_of("after: 2, window: 1h"), 2);
     const struct ban_plan *ban = runtime_config_plan_at(runtime, 0)->bans;
-    failure_table_add(&gateway_shared_counters->strikes, ban, client, false,
+    failure_table_add(&gateway_shared_counters->failures, ban, client, false,
                       100 * minute_ms);
-    failure_table_add(&gateway_shared_counters->strikes, ban, client, false,
+    failure_table_add(&gateway_shared_counters->failures, ban, client, false,
                       161 * minute_ms);
     assert_false(is_anybody_handed_over());
-    failure_table_add(&gateway_shared_counters->strikes, ban, client, false,
+    failure_table_add(&gateway_shared_counters->failures, ban, client, false,
                       191 * minute_ms);
     assert_true(is_anybody_handed_over());
     runtime_config_unref(runtime);

@@ -384,7 +384,7 @@ static void a_listeners_policies_do_not_reach_another_listener(void **state)
 
 static void a_route_does_not_lift_a_mandatory_ban(void **state)
 {
-    struct strike strike;
+    struct ban_candidate strike;
 
     (void)state;
     /* clang-format off */
@@ -393,7 +393,7 @@ static void a_route_does_not_lift_a_mandatory_ban(void **state)
           DOC("Route", "all", "respond: {status: 403}, addresses: {allow: [0.0.0.0/0]}"));
     /* clang-format on */
     send_with("GET", "/", "X-Forwarded-For: 192.0.2.1\r\n");
-    assert_true(failure_table_take(&gateway_shared_counters->strikes, &strike));
+    assert_true(failure_table_take(&gateway_shared_counters->failures, &strike));
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)

@@ -99,7 +99,7 @@ static void expect(int status, const char *reason)
 
 static void an_abort_has_its_status_and_reaches_no_upstream(void **state)
 {
-    struct strike strike;
+    struct ban_candidate strike;
 
     (void)state;
     start(PROXY
@@ -109,7 +109,7 @@ static void an_abort_has_its_status_and_reaches_no_upstream(void **state)
         expect(401, "fault_injected");
     }
     assert_false(is_readable(listening, 0));
-    assert_false(failure_table_take(&gateway_shared_counters->strikes, &strike));
+    assert_false(failure_table_take(&gateway_shared_counters->failures, &strike));
 }
 
 static void only_the_share_is_aborted(void **state)

@@ -93,14 +93,14 @@ static void every_bcrypt_variant_is_verified(void **state)
     (void)state;
     for (const char *variant = "aby"; *variant != '\0'; variant++) {
         hash[2] = *variant;
-        assert_true(password_fits(slice_from_string(hash), SLICE("open sesame")));
-        assert_false(password_fits(slice_from_string(hash), SLICE("open sesam")));
-        assert_false(password_fits(slice_from_string(hash), SLICE("open sesame\0x")));
+        assert_true(password_verify(slice_from_string(hash), SLICE("open sesame")));
+        assert_false(password_verify(slice_from_string(hash), SLICE("open sesam")));
+        assert_false(password_verify(slice_from_string(hash), SLICE("open sesame\0x")));
     }
     hash[2] = 'x';
     assert_int_equal(password_bcrypt_cost(slice_from_string(hash)), 0);
     memset(password, 'x', sizeof password);
-    assert_true(password_fits(SLICE(LONG), slice_of(password, sizeof password)));
+    assert_true(password_verify(SLICE(LONG), slice_of(password, sizeof password)));
 }
 
 static void a_changed_or_revoked_password_takes_effect_at_once(void **state)

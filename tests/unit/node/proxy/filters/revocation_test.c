@@ -92,9 +92,9 @@ static void ban(const char *address)
     struct cidr client;
 
     assert_true(cidr_parse(slice_from_string(address), &client));
-    struct banned *banned = banned_new(NULL, &client, 1);
+    struct ban_set *banned = ban_set_new(NULL, &client, 1);
     worker_ban(gateway.worker, banned);
-    banned_unref(banned);
+    ban_set_unref(banned);
 }
 
 static double ended(const char *kind, const char *cause)

@@ -66,7 +66,7 @@ static struct {
     uint64_t client;
 } heard;
 
-static void hear(void *owner, const struct health_state_news *news)
+static void hear(void *owner, const struct health_outcomes *news)
 {
     (void)owner;
     heard.good += news->good;
@@ -77,7 +77,7 @@ static void hear(void *owner, const struct health_state_news *news)
 
 static bool has_heard(unsigned good, unsigned bad)
 {
-    health_state_look(gateway.health_state, hear, NULL);
+    health_state_collect(gateway.health_state, hear, NULL);
     return heard.good == good && heard.bad == bad;
 }
 
@@ -103,9 +103,9 @@ static void a_service_that_is_open_is_not_called(void **state)
     struct answer answer;
     (void)state;
     gateway_start(&gateway, yaml_of("", NO_RETRY));
-    health_slot_say(slot_of("pair"),
-                    &(struct health_slot_word){.verdict = 77,
-                                               .next_ms = time_monotonic_ms() + 1000000});
+    health_slot_publish(
+        slot_of("pair"),
+        &(struct health_decision){.verdict = 77, .next_ms = time_monotonic_ms() + 1000000});
     unsigned before = one.requests + two.requests;
     ask(gateway.port, GET("/"), &answer);
     assert_int_equal(answer.status, 503);
@@ -124,8 +124,8 @@ static void a_request_of_another_class_passes_an_open_breaker(void **state)
 {
     (void)state;
     gateway_start(&gateway, yaml_of("", NO_RETRY));
-    health_slot_say(slot_of("pair"),
-                    &(struct health_slot_word){.allows_extra_trials = true});
+    health_slot_publish(slot_of("pair"),
+                        &(struct health_decision){.allows_extra_trials = true});
     for (int i = 0; i < 20; i++) { /* more than may be in flight at once */
         assert_int_equal(status_from("10.0.0.1", "/status/503"), 503);
         assert_int_equal(status_from("10.0.0.1", "/"), 200);
@@ -155,7 +155,7 @@ static void a_ramp_refuses_nothing_that_has_nowhere_else_to_go(void **state)
     unsigned served = 0;
     (void)state;
     gateway_start(&gateway, yaml_of("", NO_RETRY));
-    health_slot_say(slot_of("pair"), &(struct health_slot_word){.share = 2500});
+    health_slot_publish(slot_of("pair"), &(struct health_decision){.share = 2500});
     for (int i = 0; i < 400; i++)
         served += ask_status(gateway.port, GET("/")) == 200;
     assert_int_equal(served, 400);
@@ -222,14 +222,14 @@ static void one_call_tries_an_endpoint(void **state)
 
 static void in_a_panic_the_service_says_what_then(void **state)
 {
-    const struct health_slot_word panic = {
+    const struct health_decision panic = {
         .share = HEALTH_STATE_ALL, .is_panic = true, .verdict = 9};
     struct answer answer;
     (void)state;
     gateway_start(&gateway, yaml_of("  panic: {mode: none}\n", NO_RETRY));
     health_slot_set(slot_at(&one), HEALTH_STATE_DOWN);
     assert_int_equal(ask_status(gateway.port, GET("/")), 200);
-    health_slot_say(slot_of("pair"), &panic);
+    health_slot_publish(slot_of("pair"), &panic);
     ask(gateway.port, GET("/"), &answer);
     assert_int_equal(answer.status, 503);
     assert_header(&answer, "gw-reason", "panic_none");

@@ -361,7 +361,7 @@ static void set_share(const char *key, uint32_t share)
         health_slot_find(gateway.health_state, slice_from_string(key));
 
     assert_non_null(slot);
-    health_slot_say(slot, &(struct health_slot_word){.share = share});
+    health_slot_publish(slot, &(struct health_decision){.share = share});
     health_slot_unref(gateway.health_state, slot);
 }
 

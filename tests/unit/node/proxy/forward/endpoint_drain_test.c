@@ -108,8 +108,9 @@ static void drain(uint16_t port)
     struct health_slot *slot =
         health_slot_find(gateway.health_state, slice_from_string(key));
     assert_non_null(slot);
-    health_slot_say(slot, &(struct health_slot_word){
-                              .is_draining = true, .said_ms = time_monotonic_us() / 1000});
+    health_slot_publish(slot,
+                        &(struct health_decision){.is_draining = true,
+                                                  .said_ms = time_monotonic_us() / 1000});
     health_slot_unref(gateway.health_state, slot);
 }
 

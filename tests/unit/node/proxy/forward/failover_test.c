@@ -225,8 +225,8 @@ static void an_ejected_endpoint_is_tried_when_no_other_connects(void **state)
     start("", "");
     health_slot_set(slot_at(1, two.port), HEALTH_STATE_DOWN);
     ask_times(3, POST);
-    health_slot_say(slot_at(1, two.port),
-                    &(struct health_slot_word){.by = HEALTH_STATE_BY_OPERATOR});
+    health_slot_publish(slot_at(1, two.port),
+                        &(struct health_decision){.by = HEALTH_STATE_BY_OPERATOR});
     assert_int_equal(ask_status(gateway.port, POST), 502);
 }
 
@@ -236,8 +236,8 @@ static void a_retry_goes_to_an_ejected_endpoint_when_no_other_is_left(void **sta
     add(one.port, "eu");
     add(two.port, "eu");
     start("", "retry: {when: [503]}, ");
-    health_slot_say(slot_at(1, two.port),
-                    &(struct health_slot_word){.allows_extra_trials = true});
+    health_slot_publish(slot_at(1, two.port),
+                        &(struct health_decision){.allows_extra_trials = true});
     ask_times(3, GET("/"));
     assert_int_equal(two.requests, 0);
     assert_int_equal(ask_status(gateway.port, GET("/status/503")), 503);
@@ -277,8 +277,8 @@ static void by_default_a_panic_keeps_to_the_healthy_endpoints(void **state)
     add(two.port, "eu");
     start("balance: round-robin, ", "");
     struct health_slot *service = health_slot_find(gateway.health_state, SLICE("s"));
-    health_slot_say(
-        service, &(struct health_slot_word){.share = HEALTH_STATE_ALL, .is_panic = true});
+    health_slot_publish(
+        service, &(struct health_decision){.share = HEALTH_STATE_ALL, .is_panic = true});
     health_slot_unref(gateway.health_state, service);
     health_slot_set(slot_at(1, one.port), HEALTH_STATE_DOWN);
     ask_times(10, GET("/"));

@@ -442,10 +442,10 @@ static const struct plan *plan_for(const struct runtime_config *runtime,
 static bool is_allowed(const struct plan *plan, struct slice path, struct arena *arena)
 {
     const struct principal nobody = {0};
-    const struct authorize_call call = {
+    const struct authorize_request call = {
         .method = SLICE("GET"), .path = path, .principal = &nobody, .arena = arena};
 
-    return plan->guard == NULL || authorize_allows(&plan->guard->authorize[0], &call);
+    return plan->auth == NULL || authorize_allows(&plan->auth->authorize[0], &call);
 }
 
 static void no_server_reads_a_forwarded_path_as_another_route_or_rule(void **state)

@@ -85,7 +85,7 @@ static void say(const char *key, uint32_t share)
     struct health_slot *slot =
         health_slot_find(gateway.health_state, slice_from_string(key));
     assert_non_null(slot);
-    health_slot_say(slot, &(struct health_slot_word){.share = share});
+    health_slot_publish(slot, &(struct health_decision){.share = share});
     health_slot_unref(gateway.health_state, slot);
 }
 
@@ -116,8 +116,8 @@ static void what_is_out_here_and_well_there_goes_there(void **state)
     assert_non_null(strcasestr(answer.body, "\r\nx-forwarded-for: 127.0.0.1\r\n"));
     answer_free(&answer);
     struct health_slot *slot = health_slot_find(gateway.health_state, SLICE("one"));
-    health_slot_say_remote(slot, health_state_region(gateway.health_state, SLICE("us")),
-                           false);
+    health_slot_publish_remote(slot, health_state_region(gateway.health_state, SLICE("us")),
+                               false);
     health_slot_unref(gateway.health_state, slot);
     expect_answer(GET("/"), 503, "gw-reason", "breaker_open");
     say("one", HEALTH_STATE_ALL);
@@ -345,7 +345,7 @@ static void it_gets_a_share_of_the_room_that_is_left(void **state)
     gateway_stop(&gateway);
 }
 
-static void note_client(void *owner, const struct health_state_news *news)
+static void note_client(void *owner, const struct health_outcomes *news)
 {
     if (news->bad > 0)
         *(uint64_t *)owner = news->client;
@@ -358,7 +358,7 @@ static uint64_t client_of(const char *request)
     relay(request, answer, sizeof answer);
     assert_non_null(strstr(answer, "HTTP/1.1 503 "));
     eventually(
-        (health_state_look(gateway.health_state, note_client, &client), client != 0));
+        (health_state_collect(gateway.health_state, note_client, &client), client != 0));
     return client;
 }
 

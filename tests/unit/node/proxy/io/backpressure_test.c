@@ -61,7 +61,7 @@ static int set_up(void **state)
     backpressure_init(&backpressure, &loop, used_bytes, metrics, 0);
     backpressure.limit_bytes = LIMIT;
     for (size_t i = 0; i < 3; i++)
-        readers[i].wait.go_on = ask;
+        readers[i].wait.resume = ask;
     return 0;
 }
 

@@ -308,13 +308,13 @@ static void a_busy_turn_serves_more_of_the_lane(void **state)
 static void a_busy_state_goes_on_unless_the_loop_has_work(void **state)
 {
     (void)state;
-    assert_false(io_batch_go_on(&io));
+    assert_false(io_batch_poll(&io));
     say(0, 100);
-    assert_true(io_batch_go_on(&io));
+    assert_true(io_batch_poll(&io));
     assert_echo(0, 100);
     say(0, 100);
     conn_close(&pairs[1].conn);
-    assert_false(io_batch_go_on(&io));
+    assert_false(io_batch_poll(&io));
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)

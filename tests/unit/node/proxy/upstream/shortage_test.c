@@ -30,7 +30,7 @@ int __wrap_connect(int fd, const struct sockaddr *address, socklen_t size)
 }
 /* NOLINTEND(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp) */
 
-static void hear(void *owner, const struct health_state_news *news)
+static void hear(void *owner, const struct health_outcomes *news)
 {
     *(unsigned *)owner += news->bad;
 }
@@ -45,7 +45,7 @@ static bool counts(_Atomic int *cause, int error, int status)
     const int got = ask_status(gateway.port, GET("/"));
     *cause = 0;
     assert_int_equal(got, status);
-    health_state_look(gateway.health_state, hear, &bad_count);
+    health_state_collect(gateway.health_state, hear, &bad_count);
     assert_int_equal(ask_status(gateway.port, GET("/")), 200);
     gateway_stop(&gateway);
     return bad_count > 0;
