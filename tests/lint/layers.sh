@@ -6,7 +6,6 @@
 #
 # The table is a fenced block of that page, so there is only one copy of it. The check also fails
 # if the table has a cycle or if a folder has more than 55 source files.
-# layer-exceptions.txt is no longer needed.
 set -eu
 export LC_ALL=C
 here=$(cd "$(dirname "$0")" && pwd)
