@@ -70,7 +70,7 @@ lint_words() {
 lint_wording() {
     lint_texts | grep -E '\.(c|h|md|js|html|8)$' | grep -vE '^(raft/fsm/|tests/|CONTRIBUTING)' >build/lint.files
     ! xargs grep -InwiE 'he|his|him|himself|whoever|somebody|nobody|anybody|anew' <build/lint.files |
-        grep -vE 'log_event\(|nobody:|`nobody`|"nobody"'
+        grep -vE 'LOG_(DEBUG|INFO|WARN|ERROR), "|the program started anew did not take over|nobody:|`nobody`|"nobody"'
 }
 
 # Each header says what it is for before anything else, and stands alone.
