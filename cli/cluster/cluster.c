@@ -10,7 +10,8 @@
 #include <stdio.h>
 #include <unistd.h>
 
-/* A node that lags by this many entries still counts as caught up, as in the roster. */
+/* A node that lags by this many entries still counts as caught up, as in
+ * raft/rules/membership_plan.h. */
 #define LAG_READY 250
 
 static void print_stale(const struct invocation *invocation,

@@ -242,7 +242,8 @@ static enum result send_part(struct parts *parts, struct client *client, size_t 
 
 /* ---- responses ---- */
 
-/* Only the leader can find these, and no earlier part cures them. */
+/* Whether only the leader can find this problem, and applying the earlier parts cannot
+ * resolve it. */
 static bool is_lasting(struct slice code)
 {
     static const char *const codes[] = {"format",        "bad_content",     "other_cluster",
@@ -309,7 +310,7 @@ static void take_actions(struct parts *parts, const struct admin_reply *response
     }
 }
 
-/* A rejection while nothing has been applied. EXIT_OK: other parts will cure it. */
+/* A rejection while nothing has been applied. EXIT_OK: other parts will resolve it. */
 static int report_rejection(struct parts *parts, const struct admin_reply *response,
                             size_t part)
 {
@@ -335,8 +336,8 @@ static int report_interruption(const struct parts *parts, size_t part, enum resu
         SLICE_ARG(cause));
 }
 
-/* Has the leader check each part against the present state. On EXIT_OK, *ret_answer is the
- * response for the first. */
+/* Has the leader check each part against the present state. On EXIT_OK, *ret_response is
+ * the response for the first. */
 static int check_parts(struct parts *parts, struct client *client,
                        struct admin_reply *ret_response)
 {
@@ -377,7 +378,8 @@ static int take_response(struct parts *parts, const struct admin_reply *response
         return response_exit_code(response);
     }
     slice_parse_u64(value_text(response->root, "revision"), &revision);
-    /* The later parts must not build on a part that the leader only remembers. */
+    /* A repeated request id returns the stored result and applies nothing. The later parts
+     * must not build on such a part. */
     if (revision <= parts->revision &&
         slice_equal(value_text(response->root, "changed"), SLICE("true")))
         return fail(GW_CONFLICT, "run the command with a new --request-id",
@@ -393,7 +395,7 @@ static int take_response(struct parts *parts, const struct admin_reply *response
     return EXIT_OK;
 }
 
-/* On EXIT_OK, *ret_answer is the response for the last part. */
+/* On EXIT_OK, *ret_response is the response for the last part. */
 static int commit_parts(struct parts *parts, struct client *client,
                         struct admin_reply *ret_response)
 {

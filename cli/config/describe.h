@@ -4,8 +4,8 @@
 
 #include "cli/core/client.h"
 
-/* Sets `stale` if the contacted node has no quorum, because only a stale read can succeed
- * then. Returns an exit code. */
+/* Sets `invocation->stale` if the contacted node has no quorum, because only a stale read
+ * can succeed then. Returns an exit code. */
 int describe_choose_consistency(struct invocation *invocation);
 /* Asks the nodes, and adds what they report to the key "status" of `resource`. A node that
  * does not respond is listed with the state "unknown". Returns an exit code. */

@@ -236,9 +236,9 @@ static bool is_outcome_unknown(const struct admin_reply *response)
 }
 
 /* Returns the deadlines for the next of `left` endpoints. An endpoint that accepts the
- * request and never responds must leave time for the others. Each gets at least the time
- * that a node needs to report a problem, but at most half of the remaining time for that
- * reason. */
+ * request and never responds must leave time for the others. Each gets an equal share of
+ * the remaining time, but at least SHARE_LEAST_MS or half of that time, whichever is
+ * less. */
 static struct admin_request_deadlines next_deadlines(const struct admin_request *request,
                                                      uint64_t now_ms, uint64_t deadline_ms,
                                                      size_t left)
@@ -376,7 +376,7 @@ static enum result try_endpoints(struct client *client, const struct admin_reque
             enum result result =
                 try_endpoint(client, request, client->endpoints[i], request_id, &deadlines,
                              ret_response, &was_sent, err);
-            progress_clear(); /* the body taker may have shown progress */
+            progress_clear(); /* the body callback may have shown progress */
             if (client->verbose)
                 fprintf(stderr, "gwctl: %s %.*s at %.*s: %s\n", request->method,
                         SLICE_ARG(request->target), SLICE_ARG(client->endpoints[i]),
@@ -467,7 +467,7 @@ enum result client_follow(struct client *client, const struct admin_request *ori
         ret_response->taker = request->taker;
         enum result result = try_endpoint(client, request, endpoint, NULL, &deadlines,
                                           ret_response, &was_sent, err);
-        progress_clear(); /* the body taker may have shown progress */
+        progress_clear(); /* the body callback may have shown progress */
         if (client->verbose)
             fprintf(stderr, "gwctl: %s %.*s at %.*s: %s\n", request->method,
                     SLICE_ARG(request->target), SLICE_ARG(endpoint),

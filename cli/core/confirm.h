@@ -4,8 +4,9 @@
 
 #include "cli/core/command.h"
 
-/* Prints the consequence. Returns EXIT_OK with --yes, or if the user confirms on a
- * terminal. Otherwise prints an error and returns its exit code. */
+/* Prints the consequence, unless both -q and --yes are given. Returns EXIT_OK with --yes,
+ * or if the user confirms on a terminal. Otherwise prints an error and returns its exit
+ * code. */
 int confirm(const struct invocation *invocation, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 

@@ -61,7 +61,7 @@ static int print_error(enum result code, const char *next, const char *format, v
         if (next != NULL)
             fprintf(stderr, "next: %s\n", next);
     }
-    /* Codes above 9 are gwd's. */
+    /* Only gwd exits with codes above 9. */
     return exit_code > EXIT_TIMEOUT ? EXIT_ERROR : exit_code;
 }
 

@@ -11,7 +11,7 @@
 /* The key and the owner that secrets are sealed to, from the cluster's status. */
 struct seal_target {
     uint8_t key[SEAL_PUBLIC_SIZE];
-    char owner[IDENTITY_NAME_SIZE]; /* the caller, if it is an operator; else empty */
+    char owner[IDENTITY_NAME_SIZE]; /* the user's Admin, if an operator; else empty */
 };
 /* Fetches the seal target. Returns false and sets *ret_exit after printing an error. */
 bool files_seal_key(const struct invocation *invocation, struct seal_target *ret_target,

@@ -20,7 +20,7 @@ int terminal_finish(void);
 /* Writes a control sequence of gwctl's own to STDOUT_FILENO or STDERR_FILENO. */
 void terminal_control(int fd, const char *sequence);
 /* Returns `text` with line feeds and tabs escaped too, for printing within a line. The
- * result is valid until the 16th next call. */
+ * result is valid for the next 15 calls. */
 struct slice terminal_line(struct slice text);
 /* The same for the text at `key` of `map`. */
 static inline struct slice terminal_text(const struct value *map, const char *key)

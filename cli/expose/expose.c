@@ -101,7 +101,8 @@ static bool undo(const struct invocation *invocation, const struct draft *draft,
     return is_undone;
 }
 
-/* An update of existing resources stays: their Listener failed before this command. */
+/* Reports the failed Listeners, and undoes a change that created resources. A change that
+ * only updated resources is kept, because their Listener had failed before this command. */
 static int fail_listeners(const struct invocation *invocation,
                           const struct expose_plan *plan, const struct admin_reply *applied,
                           const char *outcome_without_undo)

@@ -193,7 +193,7 @@ static enum result apply_log(struct txn *txn, uint64_t applied)
     return result;
 }
 
-/* The other members become former ones. This node must vote, so a stand-by gets the role
+/* The other members become former ones. This node must vote, so a standby gets the role
  * "auto". A witness votes already and stays a witness. */
 static enum result retire_members(const struct recover_facts *facts, struct txn *txn,
                                   uint64_t index)

@@ -30,7 +30,7 @@ bool catalog_index(struct catalog *catalog);
 /* Adds a reference to the resource, replacing any with the same key. Returns false if
  * out of memory or if the resource is broken. */
 bool catalog_put(struct catalog *catalog, const struct resource *resource);
-/* Returns false if there was no such resource. */
+/* Returns false if there was no such resource, or if out of memory. */
 bool catalog_delete(struct catalog *catalog, enum kind kind, struct slice name);
 /* catalog_apply() performs the puts and deletes of a change. It returns false if out of
  * memory, possibly after some of them. If `undo` is not NULL, it is filled from `arena`,

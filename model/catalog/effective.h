@@ -2,10 +2,11 @@
  * Cluster's defaults, the Listener's Policies, the Route's Policies, the Route's inline
  * sections, and the Listener's mandatory Policies.
  *
- * headers, rateLimit, inFlight, ban, addresses and authorize stack: all of them apply,
- * in that order. For any other section, a later one replaces the earlier one entirely,
- * except that a Route's `auth` is kept if it is stricter than a mandatory one.
- * Everything is borrowed from the catalog's resources. */
+ * headers, rateLimit, inFlight, ban, addresses and authorize stack: all of them apply, in
+ * that order. For any other section, a later one replaces the earlier one entirely, except
+ * that a Route's `auth` is kept if it is at least as strict as a mandatory one. If each of
+ * the two requires something that the other does not, every request is denied. Everything
+ * is borrowed from the catalog's resources. */
 #ifndef GW_MODEL_CATALOG_EFFECTIVE_H
 #define GW_MODEL_CATALOG_EFFECTIVE_H
 

@@ -3,7 +3,8 @@
  *
  * The same conflict can come from a change to a Listener, a Policy or the Cluster. It is
  * then reported on that object, and as a warning, so that one Route cannot stop an operator
- * from tightening a Listener. The exception is a change that would close the Route. */
+ * from tightening a Listener. The exception is a change that would make the Route reject
+ * every request. */
 #include "model/review/review.h"
 
 #include "model/catalog/effective.h"
@@ -122,7 +123,8 @@ static void report_ignored(struct walk *walk, struct layer own, struct layer man
         SLICE_ARG(walk->listener->name), why != NULL ? ": " : "", why != NULL ? why : "");
 }
 
-/* An unchanged Route only gets a warning, so the object that closes it gets the error. */
+/* An unchanged Route only gets a warning, so the error is reported on the object whose
+ * change makes the Route reject every request. */
 static void report_conflict(struct walk *walk, struct layer own, struct layer mandatory,
                             const char *why)
 {

@@ -132,7 +132,7 @@ bool review_match_path(struct review *review, const char *field, struct slice pa
            check_ending(review, field, path, is_prefix);
 }
 
-/* Returns the standard method that `method` is one slip away from, or NULL. */
+/* Returns the standard method that `method` is one typo away from, or NULL. */
 static const char *misspelt_method(struct slice method)
 {
     static const char *const known[] = {"GET",   "HEAD",    "POST",  "PUT",    "DELETE",

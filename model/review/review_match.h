@@ -1,5 +1,5 @@
 /* What the reviews of rules share: checks of single paths, regexes and methods.
- * `field` is the value's place, such as "spec.match.path.prefix". */
+ * `field` is the value's path, such as "spec.match.path.prefix". */
 #ifndef GW_MODEL_REVIEW_REVIEW_MATCH_H
 #define GW_MODEL_REVIEW_REVIEW_MATCH_H
 

@@ -187,8 +187,8 @@ static const struct resource *find_cover(const struct search *search)
     return found;
 }
 
-/* Returns a Route that hides `route` if all its hosts are hidden; `wanted` if that is one.
- */
+/* If `route` is hidden on all its hosts, returns one of the Routes that hide it, preferably
+ * `wanted`. Otherwise returns NULL. */
 static const struct resource *find_shadow(struct review *review,
                                           const struct resource *route,
                                           const struct resource *wanted)

@@ -164,8 +164,9 @@ const void *schema_usual(const struct schema *schema);
 
 /* --- to JSON and msgpack --------------------------------------------------- */
 
-/* Writes the fields that are set as JSON, with units in canonical form. With
- * `effective`, it also writes defaults. Secrets are never written. */
+/* Writes the fields that are set as JSON, with units in canonical form. With `effective`,
+ * it also writes defaults. A secret in clear text is written as "(secret)". A sealed secret
+ * is written as it is stored. */
 void schema_emit(struct json_writer *writer, const struct schema *schema,
                  const void *object, bool effective);
 /* Writes text that is not a template, escaping a literal "${" as "$${". */

@@ -415,7 +415,7 @@ static bool decode_struct(struct decode *decode, const struct schema *schema,
         if (!is_required(field, value))
             continue;
         if (entry == NULL || entry->type == VALUE_NULL) {
-            if (!is_set) /* nor misspelt */
+            if (!is_set) /* a misspelt field counts as set */
                 ok = decode_report(decode, value, value->key_line > 0, "required", NULL,
                                    "%s is required", field->name);
         } else if (field->shape != FIELD_ONE && is_set && entry->count == 0)

@@ -1,5 +1,6 @@
-/* Writes a struct as JSON: the fields that are set, in table order, with units in
- * canonical form. The output decodes to the same struct. */
+/* Writes a struct as JSON: the fields that are set, in table order, with units in canonical
+ * form. The output decodes to the same struct, except that secrets in clear text are
+ * masked. */
 #include "model/schema/schema.h"
 
 #include "model/formats/units.h"

@@ -40,7 +40,7 @@ static void reject_group(struct packing *packing, size_t start)
     const struct change_item *named = &items[rollout->items[start]];
     const size_t others = rollout->item_count - start - 1;
 
-    /* What Routes share is the more likely cause. */
+    /* Name an object that is not a Route if there is one: it is the more likely cause. */
     for (size_t i = start; i < rollout->item_count && named->kind == KIND_ROUTE; i++)
         named = &items[rollout->items[i]];
     if (others == 0)

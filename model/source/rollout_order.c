@@ -17,7 +17,8 @@
 #define EDGES_MAX 20000000
 #define NO_NODE   UINT32_MAX
 
-/* Nodes behind the items. Each holds together objects that are checked as a set. */
+/* A hub is an extra graph node, numbered after the items. It keeps objects that are
+ * validated as a set in one part. */
 enum hub { HUB_LISTENERS, HUB_REGIONS, HUB_OLD_REGIONS, HUB_ADMINS, HUB_COUNT };
 
 struct ordering {
@@ -491,7 +492,8 @@ static enum result sort(struct ordering *ordering, dependency_group_fn take, voi
     struct rollout_routes *routes = &ordering->routes;
 
     link_all(ordering);
-    /* Pairs can be many, and an import needs none: the order of the roots is enough. */
+    /* Linking overlapping Routes is expensive. It is skipped if the order of the roots is
+     * enough, as in an import. */
     if (!routes->failed && (ordering->reorders_routes || routes->has_mixed_hosts) &&
         !rollout_routes_link(routes, &ordering->graph))
         return GW_TOO_LARGE;

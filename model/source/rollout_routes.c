@@ -1,5 +1,5 @@
-/* Overlap is judged by host and path alone, and a regex overlaps every path. That can only
- * add edges. */
+/* Overlap is determined by host and path alone, and a regex overlaps every path. That can
+ * only add edges. */
 #include "model/source/rollout_routes.h"
 
 #include "model/formats/match_form.h"

@@ -382,12 +382,12 @@ static bool stands_after(const struct source *source, const struct problem *a,
 {
     if (!slice_equal(a->file, b->file))
         return rank_of(source, a) > rank_of(source, b);
-    if (a->line != b->line) /* 0: no place, after all that have one */
+    if (a->line != b->line) /* an unknown line (0) sorts last */
         return a->line - 1 > b->line - 1;
     return a->column > b->column;
 }
 
-/* In place, stable; mostly in order already. */
+/* A stable sort in place. The problems are usually almost in order already. */
 static void sort(const struct source *source, struct diagnostics *diagnostics)
 {
     for (size_t i = 1; i < diagnostics->count; i++) {

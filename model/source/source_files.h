@@ -8,7 +8,7 @@
 #include <stdio.h>
 
 /* These three fail if a file cannot be read (GW_FAILED) or is too large (GW_INVALID).
- * Syntax errors go to `problems` and are not a failure. */
+ * Syntax errors go to `diagnostics` and are not a failure. */
 enum result source_files_add_stream(struct source *source, FILE *stream, const char *name,
                                     struct diagnostics *diagnostics, struct error *err);
 enum result source_files_add_file(struct source *source, const char *path,

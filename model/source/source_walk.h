@@ -2,9 +2,9 @@
  * subdirectories that were left out. Blocking; one thread per walk.
  *
  * A directory contributes its .yaml, .yml and .json files (in any case) in byte order of
- * their names. Names that start with a dot are ignored. Symbolic links are followed, so a
- * Kubernetes ConfigMap volume is read once, through the links beside its hidden `..data`.
- */
+ * their names. Names that start with a dot are ignored, as is `lost+found`. Symbolic links
+ * are followed, so a Kubernetes ConfigMap volume is read once, through the links beside its
+ * hidden `..data`. */
 #ifndef GW_MODEL_SOURCE_SOURCE_WALK_H
 #define GW_MODEL_SOURCE_SOURCE_WALK_H
 
@@ -34,7 +34,7 @@ enum result source_walk_add(struct source_walk *walk, const char *path,
                             struct error *err);
 /* Call it once, after the last source_walk_add(). Looks for resource files at any depth of
  * the skipped directories, and reads them into `source` unless that is NULL. What cannot be
- * read or parsed is an error in `problems`. */
+ * read or parsed is an error in `diagnostics`. */
 void source_walk_inspect(struct source_walk *walk, struct source *source,
                          struct diagnostics *diagnostics);
 /* For an input that the caller reads itself. Borrows `path`. */

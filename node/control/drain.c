@@ -101,7 +101,8 @@ void drain_on_signal(uv_signal_t *handle, int number)
                    (uint64_t)delay_ms + control->options.drain_wait_ms + 1000, 0);
 }
 
-/* To Raft it is a restart. Readiness, traffic and the DNS answers of all nodes stay. */
+/* To Raft, a handover is a restart. It does not affect readiness, traffic or the DNS
+ * responses of any node. */
 void control_hand_over(struct control *control)
 {
     if (control->is_draining || control->is_ending || control->is_handing_over)

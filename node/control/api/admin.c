@@ -130,8 +130,8 @@ static void refuse(struct http_server_request *request, enum result code,
     buffer_deinit(&body);
 }
 
-/* Authenticates the client and finds its rights. With `guesses`, an address that has
- * sent too many wrong tokens is rejected, whatever it sends. */
+/* Authenticates the client and finds its rights. If `login_throttle` is not NULL, an
+ * address that has sent too many wrong tokens is rejected, whatever token it sends. */
 static enum result authenticate(const struct control *control,
                                 const struct http_server_request *request,
                                 struct login_throttle *login_throttle,

@@ -37,8 +37,8 @@ uint64_t clocks_cluster_ms(const struct control *control);
 /* The time by which join tokens expire: the cluster's, or this node's if the difference is
  * within the error of the measurement. */
 uint64_t clocks_token_ms(const struct control *control);
-/* The time with which to sign: that of the slowest clock, so that every node accepts the
- * certificate at once. Any thread. */
+/* The time with which to sign: that of the slowest clock that is not an outlier, so that
+ * every node accepts the certificate at once. Any thread. */
 uint64_t clocks_signing_ms(const struct control *control);
 /* GW_INVALID if this node or its peers would reject the certificate for its dates. */
 enum result clocks_check_certificate(const struct control *control, X509 *certificate,

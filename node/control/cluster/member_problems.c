@@ -67,7 +67,8 @@ static struct position position_of(const struct control *control, uint64_t id)
     return position;
 }
 
-/* Not line->visible for this node: that also counts entries that are no commands. */
+/* For this node, line->visible is not used, because it also counts log entries that are not
+ * commands. */
 static uint64_t applied_of(const struct control *control, const struct member_line *line)
 {
     return line->id == control->options.identity.node_id ? control->nodes.state.applied

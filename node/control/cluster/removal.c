@@ -3,8 +3,8 @@
 #include "base/log.h"
 #include "node/control/core/node_status.h"
 
-/* True if the visible records are newer than this node's own record and do not include
- * it. Also true if peers report the removal, because its entry may never be applied
+/* True if the visible state includes the entry that added this node, but has no record of
+ * the node. Also true if peers report the removal, because its entry may never be applied
  * here. */
 static bool was_removed(const struct control *control)
 {

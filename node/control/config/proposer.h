@@ -61,7 +61,8 @@ struct proposer {
 };
 
 void proposer_init(struct proposer *proposer, const struct proposer_hooks *hooks);
-/* All writes must have completed: call proposer_stop() and wait for the calls in flight. */
+/* All writes must have completed: close the member first, so that it returns the calls in
+ * flight. */
 void proposer_deinit(struct proposer *proposer);
 
 /* Takes the write until write->done. */

@@ -44,8 +44,8 @@ static void rollback_free(struct rollback *rollback)
     free(rollback);
 }
 
-/* A rollback does not restore a Consumer's revoked keys or undo `disabled`. For a deleted
- * Consumer (`now` is NULL), both apply. */
+/* A rollback does not restore a Consumer's revoked keys or undo `disabled`. A deleted
+ * Consumer (`now` is NULL) is restored disabled and without keys. */
 static void keep_revocations(struct resource *resource, const struct resource *now)
 {
     static const struct consumer_spec deleted = {.disabled = true};

@@ -55,7 +55,7 @@ static void check_placement(void *context, const char *path, const struct field 
     if (placement->is_refused || field->type != FIELD_SECRET ||
         secrets_is_owned(placement->author, blob))
         return;
-    /* A Webhook or the Cluster returns to a secret together with the URL that it had. */
+    /* A rollback restores the secret of a Webhook or the Cluster together with its URL. */
     if (placement->is_rollback && field != &schema_secret_value)
         return;
     if (!secrets_is_unchanged(item->stored, path, blob))

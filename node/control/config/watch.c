@@ -273,7 +273,9 @@ static void tick_one(struct watch *watch, uint64_t now_ms)
 }
 
 /* Runs every second. Closes stalled watches and sends keep-alive comments. Ends all watches
- * if the node is shutting down, has halted or has lost the other nodes. */
+ * if the node is shutting down, has halted or was removed. Also ends a watch whose client
+ * is no longer authorized and, unless it accepts stale reads, one on a node that is
+ * quarantined or has lost the leader. */
 static void watch_tick(struct control *control, uint64_t now_ms)
 {
     struct list_link all, *link;

@@ -331,7 +331,7 @@ static void check_formats(struct write *write)
     }
 }
 
-/* Any admin may include objects that the change leaves as they are. */
+/* Objects that the change leaves as they are need no write permission. */
 static enum result check_rights(struct write *write, const struct catalog *before)
 {
     for (size_t i = 0; write->rights != NULL && i < write->change.count; i++) {
@@ -346,7 +346,7 @@ static enum result check_rights(struct write *write, const struct catalog *befor
     return GW_OK;
 }
 
-/* Seals the secrets, finds what changes, and checks that the caller may change it. */
+/* Seals the secrets, finds what changes, and checks that the client may change it. */
 static enum result compare_and_authorize(struct write *write, const struct catalog *before)
 {
     struct secret_author author = {.operator_name = rbac_operator_name(write->rights),

@@ -19,7 +19,7 @@ struct api_property {
     const char *help;
 };
 
-/* With neither `properties` nor `body_fields`, a JSON body is an object with any keys. */
+/* With neither `properties` nor `form`, a JSON body is an object with any keys. */
 struct api_type {
     const char *name; /* in components.schemas; NULL if the body is not JSON */
     const char *help;

@@ -66,7 +66,7 @@ struct control_data_plane {
     void (*load)(void *owner, unsigned worker, struct control_load *ret_load);
     /* Takes the descriptor of a connection over which another gateway relays requests. */
     void (*relay)(void *owner, int fd);
-    /* Sets the banned addresses; NULL: none. The worker shares `ban_set`. */
+    /* Sets the banned addresses; NULL: none. The worker shares `banned`. */
     void (*ban)(void *owner, unsigned worker, struct ban_set *banned);
     struct route_stats *route_stats;           /* outlives control */
     struct failure_table *failures;            /* of all workers; outlives control */
@@ -75,7 +75,7 @@ struct control_data_plane {
     const struct failure_times *failure_times; /* outlives control */
     compile_filters_fn compile_filters;
     void (*dry_run)(struct dry_run_result *observation);
-    /* See recall_find. */
+    /* See recent_errors_find(). */
     bool (*recent_errors)(void *owner, struct slice request_id, struct buffer *out);
     /* See spans_take. */
     size_t (*spans)(void *owner, struct buffer *out);

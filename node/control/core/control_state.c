@@ -31,7 +31,8 @@ bool control_is_witness(const struct control *control)
     return self != NULL && nodes_is_witness(self);
 }
 
-/* A view is at most a second old, so while there is a leader its own time counts. */
+/* A view can be a second old. While there is a leader, the lag is measured up to the time
+ * of the view, so that the view's age does not count as lag. */
 uint64_t control_lag_ms(const struct control *control)
 {
     const struct member_view *view = control->view;

@@ -13,7 +13,7 @@ struct log_clock {
 };
 
 /* Formats a log time as wall time, from a copy of the clock taken at `now_ms` and
- * `wall_ms`. The output needs INSTANT_TEXT_SIZE bytes. Any thread. */
+ * `wall_ms`. The output needs TIME_TEXT_SIZE bytes. Any thread. */
 void log_clock_format(const struct log_clock *moment, uint64_t now_ms, uint64_t wall_ms,
                       uint64_t log_ms, char *out);
 

@@ -1,7 +1,7 @@
-/* The listening sockets of the control side: status, admin API, DNS and agent-check.
+/* The listening sockets of the control plane: status, admin API, DNS and agent-check.
  *
  * The process keeps a descriptor of each, and passes it on in a hot restart. Connections
- * and queries then wait in the kernel until the new process answers, instead of being
+ * and queries then wait in the kernel until the new process responds, instead of being
  * refused. Process-wide; main thread only. */
 #ifndef GW_NODE_CONTROL_CORE_PORTS_H
 #define GW_NODE_CONTROL_CORE_PORTS_H

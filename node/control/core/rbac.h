@@ -44,11 +44,11 @@ bool rbac_may_come_from(const struct admin_spec *spec, const struct address *add
 /* Reads "Bearer TOKEN" from an Authorization header. Returns false for anything else. */
 bool rbac_read_bearer(struct slice header, struct slice *ret_token);
 
-/* The name of the caller's Admin; empty if the role is admin or `rights` is NULL. */
+/* The name of the client's Admin; empty if the role is admin or `rights` is NULL. */
 struct slice rbac_operator_name(const struct rbac *rights);
 /* Whether the client may write resources of this kind. If not, `err` has the reason. */
 bool rbac_may_write(const struct rbac *rights, enum kind kind, struct error *err);
-/* Whether the caller may replace `old` with `resource` (either may be NULL). Only an admin
+/* Whether the client may replace `old` with `resource` (either may be NULL). Only an admin
  * may name a file that nodes write or send, or a UNIX socket that they connect to. */
 bool rbac_may_name_files(const struct rbac *rights, const struct resource *old,
                          const struct resource *resource, struct error *err);

@@ -86,7 +86,7 @@ bool request_query(struct request *request, const char *name, struct slice *ret_
  * one. */
 bool request_selector(struct request *request);
 bool request_flag(struct request *request, const char *name);
-/* Parses the body and checks it against `body_fields`. Returns NULL after it has rejected
+/* Parses the body and checks it against `form`. Returns NULL after it has rejected
  * the request. */
 const struct value *request_form(struct request *request, const struct body_fields *form);
 /* Returns the client's name, its address and the operation, as the actor of a command

@@ -1,6 +1,7 @@
-/* What the control side carries over a hot restart, so that readiness, agent-check and DNS
- * answer as before while the new control side loads its configuration and meets its peers.
- * The same state serves the old process if the new one fails. Process-wide; main thread. */
+/* What the control plane carries over a hot restart, so that readiness, agent-check and DNS
+ * respond as before while the new control plane loads its configuration and connects to its
+ * peers. The same state serves the old process if the new one fails. Process-wide; main
+ * thread. */
 #ifndef GW_NODE_CONTROL_CORE_RESTART_H
 #define GW_NODE_CONTROL_CORE_RESTART_H
 
@@ -23,7 +24,7 @@ void restart_import(int fd);
 /* Starts the few seconds for which the saved state applies. */
 void restart_resume(void);
 
-/* Whether this control side replaces another one. */
+/* Whether this control plane replaces another one. */
 bool restart_is_resumed(void);
 /* Whether the node was ready, and the old workers serve until the new ones do. */
 bool restart_was_ready(void);

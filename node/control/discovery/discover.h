@@ -3,8 +3,10 @@
  *
  * A name is looked up again when its TTL expires, clamped to minTtl and maxTtl. A result
  * replaces the previous one. A failure or a result without addresses does not, because
- * names vanish by mistake more often than on purpose. The order of addresses is ignored.
- * Among SRV records, the best priority whose targets have an address is used.
+ * names vanish by mistake more often than on purpose. The exception is an SRV record with
+ * the target ".", which empties the set (see discover_allow_empty()). The order of
+ * addresses is ignored. Among SRV records, the best priority whose targets have an address
+ * is used.
  *
  * Limits: DISCOVER_ADDRESSES_MAX addresses per name, and DISCOVER_BURST_MAX lookups started
  * in DISCOVER_BURST_MS. Control thread only. */

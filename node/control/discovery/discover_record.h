@@ -26,7 +26,7 @@ struct slice discover_key_format(const struct discover_key *key, char *out);
 bool discover_key_parse(struct slice text, struct discover_key *ret_key);
 
 void discover_set_pack(struct buffer *out, const struct discover_set *set);
-/* False: malformed, or no address. */
+/* Returns false if the record is malformed. A set without addresses is valid. */
 bool discover_set_unpack(struct slice bytes, struct discover_set *ret_set);
 
 #endif

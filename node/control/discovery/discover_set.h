@@ -40,8 +40,8 @@ struct discover_targets {
     unsigned dropped;
 };
 
-/* A duplicate address and port is kept once, with the better tier and the greater
- * weight. */
+/* A duplicate address and port is kept once, with the better tier or, at the same tier, the
+ * greater weight. */
 void discover_set_add(struct discover_set *set, const struct discover_address *address);
 /* Copies the addresses of this target and family from `before`, after a failed lookup. */
 void discover_set_keep(struct discover_set *set, const struct discover_set *before,
@@ -61,7 +61,7 @@ void discover_targets_add(struct discover_targets *targets,
 uint8_t discover_targets_tier(const struct discover_targets *targets, unsigned number);
 
 /* Returns the delay until the next lookup: `ttl_s` after a success, or exponential backoff
- * after failures. */
+ * after failures. Both are clamped to `min_ms` and `max_ms`. */
 uint64_t discover_wait_ms(uint64_t min_ms, uint64_t max_ms, uint32_t ttl_s,
                           unsigned failures);
 

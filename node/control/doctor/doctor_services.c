@@ -52,8 +52,9 @@ static void report_unavailable(struct subject *subject, const struct service_sta
                  is_used ? "" : "; no Route uses it");
 }
 
-/* Each region's own nodes report it. Nodes of other regions do not use these endpoints
- * while their own work, and a region without nodes affects no client until then. */
+/* Reports a Service without a healthy endpoint in this node's region. Other regions are not
+ * checked: their own nodes report them, and this node does not use their endpoints while
+ * its local ones work. */
 static void check_own_region(struct subject *subject, uint64_t now_ms)
 {
     const struct target_service *service = subject->service;

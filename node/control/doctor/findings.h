@@ -16,7 +16,7 @@
 struct findings *findings_collect(struct control *control);
 const char *findings_severity_name(enum severity severity);
 /* Returns "ok", "degraded" or "no-quorum": the health of the members, lowered to "degraded"
- * by a critical finding or a warning about an impaired node. */
+ * by a critical finding, or by a warning about clock skew or an impaired node. */
 const char *findings_health(const struct findings *findings);
 /* Appends the metric gw_finding in the Prometheus text format. */
 void findings_render_metric(struct control *control, struct buffer *out);

@@ -27,7 +27,7 @@ struct drill_plan {
     struct drill_act act;
     uint64_t broken[NODES_LIMIT]; /* ids of the nodes that it cuts off or slows down */
     size_t broken_count;
-    bool has_operator, is_trial; /* given by the caller */
+    bool has_operator, is_trial; /* given in the request */
     bool must_hand_over; /* dry run: the drill targets the leader, which is this node */
 };
 /* If the drill is impossible or unsafe, fails the request and returns false. */

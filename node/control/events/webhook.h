@@ -1,11 +1,11 @@
 /* Webhooks: the leader posts events to the configured receivers. Control thread only.
  *
- * The stored events are the queue, so a receiver that hangs costs only a connection.
- * Each Webhook has a position in the events and is sent one event at a time. An event
- * is dropped and counted if it is deleted first (Cluster.events.keep) or if all
- * retries fail. The leader sends the positions to its peers in its status message, so
- * a new leader continues from there and may repeat the last event. If all nodes stop
- * at once, the positions are lost, and the events of the last minute are sent again. */
+ * The stored events are the queue, so a receiver that hangs costs only a connection. Each
+ * Webhook has a position in the events and is sent one event at a time. An event is dropped
+ * and counted if it is deleted first (Cluster.events.keep) or if all retries fail. The
+ * leader sends the positions to its peers in its status message, so a new leader continues
+ * from there and may repeat the last event. If all nodes stop at once, the positions are
+ * lost, and the events of the last minute (256 at most) are sent again. */
 #ifndef GW_NODE_CONTROL_EVENTS_WEBHOOK_H
 #define GW_NODE_CONTROL_EVENTS_WEBHOOK_H
 

@@ -1,4 +1,4 @@
-/* Follows admission_decide() and attempt_start() of the proxy, on the same health
+/* Follows breaker_check_decide() and attempt_start() of the proxy, on the same health
  * state. Those two take probes and draw random numbers, so they cannot be called here.
  * tests/e2e/status_test.sh compares the predictions with real requests. */
 #include "node/control/explain/explain_upstream.h"

@@ -61,7 +61,8 @@ static const char *breaker_state_of(const struct description *description,
              description->control->region);
     if (record_get(description->txn, slice_from_string(key), &record) == GW_OK)
         breaker_unpack(record.value, &breaker);
-    /* The breaker of the region's path closes a Service without a record of its own. */
+    /* An open breaker on the region's egress path blocks a Service whose own breaker is
+     * closed, so the Service is shown as open. */
     if (breaker.state == BREAKER_CLOSED && health_slot_share(slot) == 0)
         breaker.state = BREAKER_OPEN;
     return breaker_state_name(breaker.state);

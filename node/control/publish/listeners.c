@@ -206,7 +206,8 @@ static void carry_over(struct control *control,
 }
 
 /* Listening sockets may take half of the open files, so that clients, peers and the admin
- * API keep the rest. Control and a worker each hold a descriptor of every socket. */
+ * API keep the rest. Control and a worker each hold a descriptor of every socket. The
+ * oldest CONFIG_FORMAT_6_LISTENERS_MAX Listeners are exempt from this limit. */
 static bool has_files_for(const struct control *control, struct listener_entry *entry,
                           size_t open_sockets)
 {

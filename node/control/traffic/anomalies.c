@@ -41,7 +41,7 @@ struct watched_client {
     uint64_t key;
     struct anomaly_watch watch;
     /* Of the current step: */
-    struct watched_route *route; /* NULL: the client is not judged */
+    struct watched_route *route; /* NULL: the client is not evaluated */
     struct route_stat_report report;
 };
 

@@ -285,7 +285,7 @@ void breaker_explain(struct listing *listing)
                   SLICE_ARG(parts.region));
         return;
     }
-    /* By DNS, other regions may have other addresses. */
+    /* An unknown address in another region is accepted: DNS results differ by region. */
     if (breaker.index == 0 && service != NULL && parts.endpoint.size > 0 && slot == NULL &&
         (listing->is_here || slice_find_byte(parts.endpoint, ':') == SIZE_MAX)) {
         error_set(&listing->err, GW_NOT_FOUND,

@@ -166,7 +166,7 @@ static bool emit_route(void *owner, struct slice key, const struct record *recor
     return true;
 }
 
-/* Lists the breakers of routes that are not closed. There may be 100,000 that are. */
+/* Lists the breakers of routes that are not closed. There may be 100,000 closed ones. */
 static void list_routes(struct listing *listing)
 {
     json_write_key(&listing->writer, "routeBreakers");

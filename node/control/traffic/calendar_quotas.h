@@ -1,4 +1,4 @@
-/* Lists the calendar quotas of Consumers for the admin API. Control's thread. */
+/* Lists the calendar quotas of Consumers for the admin API. Control thread only. */
 #ifndef GW_NODE_CONTROL_TRAFFIC_CALENDAR_QUOTAS_H
 #define GW_NODE_CONTROL_TRAFFIC_CALENDAR_QUOTAS_H
 

@@ -14,7 +14,7 @@ struct control;
 struct region_state {
     struct regions decided; /* from the visible state */
     struct reachability reachability;
-    uint64_t term;  /* the term of `presence` */
+    uint64_t term;  /* the term of `reachability` */
     bool is_leader; /* in that term */
     bool is_out;    /* a proposal is in flight */
     uint64_t changes;

@@ -1,6 +1,7 @@
 /* The node table is rebuilt five times a second and on every update. It is sent to the
- * responder thread only if it changed. The atlas is built from the configuration on the
- * thread pool, and only when the Cluster or a Region changed. */
+ * responder thread only if it changed. The responder's configuration (struct steer_config)
+ * is built from the catalog on the thread pool, and only when the Cluster or a Region
+ * changed. */
 #include "node/control/traffic/steering_internal.h"
 
 #include "base/hash.h"

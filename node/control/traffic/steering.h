@@ -1,6 +1,6 @@
-/* The control side of entry steering. It computes this node's weight, collects the status
- * of the other nodes, and passes both to the responder thread (node/steer). Control thread
- * only. */
+/* The control plane's part of entry steering. It computes this node's weight, collects the
+ * status of the other nodes, and passes both to the responder thread (node/steer). Control
+ * thread only. */
 #ifndef GW_NODE_CONTROL_TRAFFIC_STEERING_H
 #define GW_NODE_CONTROL_TRAFFIC_STEERING_H
 

@@ -26,10 +26,10 @@ struct steering {
     char told_line[RESPONDER_LINE], line[RESPONDER_LINE];
     double in_flight, shares; /* of the region's ready nodes */
 
-    struct job job; /* builds an atlas */
+    struct job job; /* builds `steer_config` */
     struct catalog_version *catalog_version;
     struct steer_config *steer_config;
-    uint64_t followed; /* fingerprint of the atlas's configuration */
+    uint64_t followed; /* fingerprint of the resources behind `steer_config` */
     bool is_mapping, map_again;
 
     struct address_lookup lookup; /* of peer.advertise, where that is a name */

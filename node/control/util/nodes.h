@@ -1,5 +1,5 @@
-/* The replicated node records, and the other state that is not a resource: cluster,
- * tokens and digest. They are copied in a read transaction of a few microseconds.
+/* The replicated node records, with the cluster's name, the stored format, and the applied
+ * index, revision and digest. They are copied in a read transaction of a few microseconds.
  * Control thread only. */
 #ifndef GW_NODE_CONTROL_UTIL_NODES_H
 #define GW_NODE_CONTROL_UTIL_NODES_H

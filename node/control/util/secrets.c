@@ -170,9 +170,9 @@ static void report_problem(const struct settling *settling, const char *path,
                     text);
 }
 
-/* Whether equal content may leave the stored text in place. An operator could otherwise
- * test guesses with a dry run, which reports "unchanged". A text without an origin is
- * always compared: nothing else shows that a file in git still matches it. */
+/* Whether the stored text may be kept if the content is equal. If that were always allowed,
+ * an operator could test guesses with a dry run, which reports "unchanged". A text without
+ * an origin is always compared: nothing else shows that a file in git still matches it. */
 static bool may_keep(const struct settling *settling, const struct submission *given,
                      struct slice stored)
 {
