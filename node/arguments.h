@@ -24,7 +24,7 @@ struct arguments {
 };
 
 /* Returns ARGUMENTS_RUN, or an exit code after printing the help, the version or an error.
- * Does not reorder argv, which a USR2 handover executes again. */
+ * Does not reorder argv, which a hot restart executes again. */
 int arguments_parse(int argc, char **argv, struct arguments *ret_arguments);
 
 #endif

@@ -14,8 +14,8 @@ struct bootstrap {
 };
 
 /* Holds the directory's lock until bootstrap_finish or bootstrap_abort, one of which must
- * follow even after an error. In a handover the previous process still owns the directory,
- * so nothing is locked or created. */
+ * follow even after an error. In a hot restart the previous process still owns the
+ * directory, so nothing is locked or created. */
 enum result bootstrap_run(struct bootstrap *bootstrap, const struct arguments *arguments,
                           bool is_hot_restart, struct error *err);
 /* The node has started. */

@@ -1,7 +1,7 @@
 /* The worker count for `workers: auto`: the CPUs that this process may use, according to
  * its affinity and the CPU quotas of its cgroup and all ancestors (version 1 or 2). It is
  * read at start and on SIGHUP, so a changed quota takes effect at the next SIGHUP.
- * Blocking; keeps no state. */
+ * Blocking; one thread. */
 #ifndef GW_NODE_CPUS_H
 #define GW_NODE_CPUS_H
 

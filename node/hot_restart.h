@@ -44,7 +44,7 @@ struct hot_restart {
     bool is_running, has_handles;
     unsigned closing; /* handles that are being closed */
     char why[256];    /* the cause of a failure */
-    /* Called on every state change except the one to GIVEN. */
+    /* Called when the state becomes WAITING, READY or FAILED. */
     void (*changed)(struct hot_restart *hot_restart);
     void *owner;
 };

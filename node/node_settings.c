@@ -75,7 +75,7 @@ static void place_socket(struct node *node)
                  node->data_dir, SLICE_ARG(path));
 }
 
-/* So is the backup directory. */
+/* A backup directory in the settings is relative to the data directory. */
 static void place_backups(struct node *node)
 {
     struct slice path = node->settings.document.backup.dir;
@@ -89,8 +89,8 @@ static void place_backups(struct node *node)
                  SLICE_ARG(path));
 }
 
-/* admin.names, and the hosts of the node's addresses. Control renews a certificate that
- * lacks one of them, so the certificate follows a change of address. */
+/* admin.names, and the hosts of the node's addresses. The control plane renews a
+ * certificate that lacks one of them, so the certificate follows a change of address. */
 static void list_certificate_names(struct node *node)
 {
     const struct settings_document *document = &node->settings.document;
@@ -258,7 +258,7 @@ static bool reload(void *owner, struct control_reload *ret_reload)
 }
 
 /* Only after a successful start, so that an address that does not work is never saved. A
- * file named by --config is not gwd's to write. */
+ * file named by --config is never written. */
 static void save_overrides(struct node *node)
 {
     struct error err = ERROR_NONE;

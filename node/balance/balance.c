@@ -440,8 +440,9 @@ static const struct balance_member *pick_by_load(const struct balance_request *r
     return soundest;
 }
 
-/* Smooth weighted round robin [nginx]: every member gains its weight, the one
- * that has most is taken and pays the sum. Spreads 5:1:1 as a b a a c a a. */
+/* Smooth weighted round robin [nginx]: every member gains its weight, and the one with the
+ * highest count is picked and loses the sum of all weights.
+ * Weights 5:1:1 give a a b a c a a. */
 static const struct balance_member *pick_round_robin(const struct balance_request *request,
                                                      const struct balance_tier *tier)
 {

@@ -33,8 +33,8 @@ struct balance_member {
 };
 
 struct balance_tier {
-    uint32_t begin, end; /* of members */
-    uint64_t weight;     /* of all */
+    uint32_t begin, end; /* indexes into `members` */
+    uint64_t weight;     /* of all its members */
     bool same_weights, is_remote;
     struct ring ring; /* for hash; owners count from `begin` */
 };
@@ -47,7 +47,7 @@ struct balance_id {
 struct balance_set {
     const struct balance_member *members; /* by tier; none with weight 0 */
     const struct balance_tier *tiers;
-    const struct balance_id *ids; /* of members, in order */
+    const struct balance_id *ids; /* of the members, sorted by ID */
     uint32_t member_count, tier_count;
     uint64_t regions; /* bits of all members */
 };
@@ -91,12 +91,12 @@ struct balance_request {
     uint64_t key;
     uint32_t bound;        /* of load, for hash, in 1/10,000 of the average; 0: none */
     struct spill *spill;   /* NULL: nothing is spilled */
-    uint32_t spill_factor; /* of the healthy share that stays near, in 1/10,000 */
+    uint32_t spill_factor; /* see spill_stays; in 1/10,000 */
     uint64_t avoided;      /* bits of regions used only if nothing else is up */
     bool only_remote;      /* and only tiers that are not in panic themselves */
-    uint32_t panic_below;  /* their share of members that are up, in 1/10,000 */
+    uint32_t panic_below;  /* panic below this share of members up, in 1/10,000 */
     bool takes_down;       /* members that are down too, but never draining ones */
-    bool spares_held;      /* nor those that an operator holds down */
+    bool spares_held;      /* except those that an operator holds down */
     enum balance_avoid avoid;
     uint64_t client; /* see suspicion_is_hung_for */
     /* Whether the request is a safe trial for a member that may hang; called only if there

@@ -32,7 +32,7 @@
 #define QUEUE_MAX     (1.0 / 6) /* of the limit */
 #define PLACES_ABOVE  4u        /* with fewer, high-priority requests wait for each other */
 #define BINDS         8u /* the limit binds if it holds back one request per BINDS samples */
-#define DIP_US        1000000u /* doubled until it lasts for DIP_CALLS requests */
+#define DIP_US        1000000u /* doubled until it is DIP_CALLS times the baseline */
 #define DIP_CALLS     8u
 #define DIP_EVERY     10u  /* times its length */
 #define DIP_DEPTH     0.85 /* of the limit without its queue */

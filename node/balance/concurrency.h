@@ -24,7 +24,7 @@ struct concurrency {
     /* Since the last update. */
     uint64_t begun_us, sum_us;
     uint32_t count, held_back;
-    uint64_t bound_us; /* when the last update was, if it held requests back then; else 0 */
+    uint64_t bound_us; /* time of the last update if the limit was binding; else 0 */
     /* A brief lowering of the limit, to measure latency without a queue. */
     struct concurrency_dip {
         bool is_on;

@@ -36,7 +36,8 @@ struct endpoint_live {
 
 /* Whether `most` requests are in flight; 0: unlimited. */
 bool endpoint_live_is_full(const struct endpoint_live *live, uint32_t most);
-/* An attempt starts; each is ended by exactly one of those below. */
+/* An attempt starts. End it with exactly one of endpoint_live_end, endpoint_live_fail and
+ * endpoint_live_drop. */
 void endpoint_live_begin(struct endpoint_live *live);
 /* The same, but fails if another worker has just taken the node's last slot. */
 bool endpoint_live_enter(struct endpoint_live *live, uint32_t most);
@@ -44,7 +45,7 @@ bool endpoint_live_enter(struct endpoint_live *live, uint32_t most);
  * switches back. */
 void endpoint_live_count_in(struct endpoint_live *live, _Atomic uint32_t *of_node);
 #define ENDPOINT_NO_SAMPLE UINT64_MAX
-/* It got a response below 500 after `took_us`, which may be ENDPOINT_NO_SAMPLE. */
+/* The attempt got a response below 500 after `took_us`, which may be ENDPOINT_NO_SAMPLE. */
 void endpoint_live_end(struct endpoint_live *live, uint64_t now_us, uint64_t took_us,
                        uint64_t decay_ms);
 /* Records whether a response below 500 was a 4xx. */
@@ -53,12 +54,12 @@ void endpoint_live_note_status(struct endpoint_live *live, bool is_rejection);
  * 0 for a difference that chance explains. */
 double endpoint_live_excess_rejections(const struct endpoint_live *live,
                                        const struct endpoint_live *other);
-/* It got a 5xx or no response. */
+/* The attempt got a 5xx or no response. */
 void endpoint_live_fail(struct endpoint_live *live, uint64_t now_us, uint64_t decay_ms);
-/* It was given up through no fault of the endpoint's (the client went away). */
+/* The attempt was cancelled for another reason, as when the client disconnects. */
 void endpoint_live_drop(struct endpoint_live *live);
-/* The share of its weight during slow start, in 1/10,000. It rises linearly from `from` to
- * 100% over `for_ms`. */
+/* The share of its weight during slow start, in 1/10,000. It rises linearly from 0 to 100%
+ * over `for_ms`, but is never less than `from`. */
 uint32_t endpoint_live_share(const struct endpoint_live *live, uint64_t now_us,
                              uint32_t for_ms, uint32_t from);
 /* The current average latency, in microseconds. */

@@ -1,6 +1,6 @@
 /* Points are sorted with qsort and found by binary search. Hashes are mixed as in
  * SplitMix64 [Steele 2014] and truncated to 32 bits. With at most 65,536 points, collisions
- * are rare. The owner's ID breaks ties, so all rings are identical. */
+ * are rare. The owner's index breaks ties, so the same list always gives the same ring. */
 #include "node/balance/hash_ring.h"
 
 #include <stdlib.h>

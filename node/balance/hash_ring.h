@@ -1,9 +1,9 @@
 /* A consistent hash ring. Each owner has points in proportion to its weight, and a key
  * belongs to the owner of the first point at or after its hash.
  *
- * The positions of an owner's points depend only on its ID. So a change moves only the keys
- * of owners that were added, removed or reweighted, and every node and worker has the same
- * ring. It is built once in an arena; any thread may then read it. */
+ * The positions of an owner's points depend only on its ID. So a change moves mostly the
+ * keys of owners that were added, removed or reweighted, and every node and worker has the
+ * same ring. It is built once in an arena; any thread may then read it. */
 #ifndef GW_NODE_BALANCE_HASH_RING_H
 #define GW_NODE_BALANCE_HASH_RING_H
 

@@ -1,6 +1,6 @@
 /* An entry counts the responses of a class, and the slow ones among them. A class with more
- * than 2 % of slow responses is judged by their peak. So a long poll that often returns at
- * once keeps its long limit, and a rare outlier does not hide a hang. */
+ * than 2 % of slow responses gets a limit based on their peak. So a long poll that often
+ * returns at once keeps its long limit, and a rare outlier does not hide a hang. */
 #include "node/balance/latency_table.h"
 
 #define SLOW_MS       150u
@@ -113,7 +113,7 @@ bool latency_table_add(struct latency_table *table, uint64_t key, uint64_t took_
     struct entry entry;
     const size_t index = find(table, key, &entry);
 
-    if (entry.tag != tag_of(key) && entry.count > 1) { /* wears the other class down */
+    if (entry.tag != tag_of(key) && entry.count > 1) { /* ages the other class */
         entry.slow -= entry.slow == entry.count;
         entry.count--;
         store(table, index, entry);

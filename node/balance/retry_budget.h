@@ -28,7 +28,7 @@ struct retry_budget_state {
 /* Shares the budget with the other workers of `node`, until retry_budget_deinit. */
 void retry_budget_init(struct retry_budget_state *budget, struct retry_budget_node *node);
 void retry_budget_deinit(struct retry_budget_state *budget);
-/* A request starts, ends. */
+/* Call these when a request starts and when it ends. */
 void retry_budget_enter(struct retry_budget_state *budget);
 void retry_budget_leave(struct retry_budget_state *budget);
 /* The requests in flight on all workers. Takes the lock. */

@@ -26,7 +26,7 @@ struct suspicion {
     /* Evidence since the last response. */
     _Atomic uint32_t overdue;      /* requests of a class with a known latency */
     _Atomic uint64_t new_classes;  /* a bit for each other class with an overdue request */
-    _Atomic uint64_t client;       /* that sent all of them; 0: there are several */
+    _Atomic uint64_t client;       /* the client that sent all of them; 0: several did */
     _Atomic uint64_t suspected_ms; /* since when */
     _Atomic uint64_t confirmed_ms; /* the last time; outlasts the hang */
     _Atomic uint64_t trial_ms, resend_ms; /* the next of each is allowed from then on */

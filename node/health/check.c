@@ -123,7 +123,8 @@ static enum result reconnect(struct check *check, struct error *err)
     return connect_to_endpoint(check, err);
 }
 
-/* What a request to the endpoint would meet. A separate port says nothing about that. */
+/* How a request to the endpoint would fail. A check of a separate port does not show
+ * that. */
 static enum symptom symptom_of_check(const struct check *check, const struct error *err)
 {
     if (err->code == GW_OK)

@@ -119,7 +119,7 @@ static void forget_gone(struct health *health)
     while ((slot = table_next(&health->records, &position)) != NULL) {
         struct known_record *record = slot->value;
         if (record->is_there) {
-            record->is_there = false; /* retried at the next read */
+            record->is_there = false; /* the next scan sets it again */
             continue;
         }
         apply_record(health, record, NULL);
@@ -212,8 +212,8 @@ void cluster_view_read_nodes(struct health *health)
     txn_abort(txn);
 }
 
-/* Judged as of the member's last report, so that a slow control thread does not make nodes
- * look dead. */
+/* Evaluated at the time of the member's last report, so that a slow control thread does not
+ * make nodes look dead. */
 bool cluster_view_is_live(const struct health *health, const struct health_node *node)
 {
     return node->id == health->options.node ||

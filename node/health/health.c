@@ -221,7 +221,8 @@ static void call_returned(struct health *health, struct health_call *call)
     free(call);
 }
 
-/* Messages about usage come hundreds of times a second, and concern nothing else. */
+/* Messages about usage come hundreds of times a second, and affect no breaker, so they
+ * start no turn. */
 static bool needs_turn(struct member_mail *head)
 {
     if (head->type == MEMBER_MAIL_REQUEST)

@@ -64,8 +64,8 @@ struct health {
     struct member *member;
     uint64_t life;
 
-    struct runtime_config *runtime; /* owned reference; NULL before the first */
-    struct observer *observer;      /* NULL before the first, and on a witness */
+    struct runtime_config *runtime; /* owned reference; NULL: none has arrived */
+    struct observer *observer;      /* NULL without a runtime config, and on a witness */
     char region[64];
     bool is_witness;
 
@@ -79,7 +79,7 @@ struct health {
     uint64_t log_ms, log_at_ms;
     struct table records; /* struct known_record by key, owned */
     uint64_t verdicts;    /* index of the entry that last changed one, as read */
-    uint64_t seen_index;  /* likewise, of options.seen_key */
+    uint64_t seen_index;  /* the same for options.seen_key */
     bool has_verdicts;
 
     /* leader.c */
@@ -89,8 +89,8 @@ struct health {
 
     /* report.c */
     unsigned calls_out;
-    uint64_t again_ms; /* when to resend all votes; 0: not needed */
-    uint64_t greeted_term;
+    uint64_t again_ms;     /* when to resend all votes; 0: not needed */
+    uint64_t greeted_term; /* the last term whose leader was due a first report */
 
     /* observer_io.c */
     struct list_link probing;
@@ -153,7 +153,7 @@ void report_ask(struct health *health, uint64_t node, struct slice key);
 
 struct figure { /* the series of one key; zeroed at first */
     struct metric_cell *state, *ejections;
-    uint64_t names; /* `figures_names` when an endpoint's were found */
+    uint64_t names; /* `figures_names` when an endpoint's cells were looked up */
     bool is_out;
 };
 

@@ -1,7 +1,7 @@
 /* Owners of shared rate limits: confirms this node's ranges of keys, and assigns ranges
  * while the node leads (resilience/quota/quota.h). Until the stored format is 7, it also
- * asks for and grants parts of limits, as the previous release does. Usage itself is
- * counted by usage_internal.h.
+ * asks for and grants parts of limits, as the previous release does. The modules listed in
+ * usage_internal.h count the usage itself.
  *
  * Where no configured limit is shared, or the node is the only one, no owners are chosen.
  */

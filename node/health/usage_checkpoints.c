@@ -17,12 +17,13 @@
 #define FILE_LIMIT (32u << 20)
 #define PATH_SIZE  4200
 
-/* Each node writes once a second; from five nodes on, all together four times a second. */
+/* Each node writes a checkpoint once a second. With five or more nodes, the cluster as a
+ * whole writes four a second. */
 #define INTERVAL_NS      NS_IN_SECOND
 #define NODE_INTERVAL_NS (250 * NS_IN_MS)
 #define RETRY_NS         (100 * NS_IN_MS)
-/* Requests wait for a reservation, so those go sooner: 20 a second in the whole cluster,
- * after a burst. */
+/* Requests wait for a reservation, so checkpoints with reservations are sent sooner: a
+ * burst, then 20 a second in the whole cluster. */
 #define EXPEDITE_NODE_NS (50 * NS_IN_MS)
 #define EXPEDITE_BURST   100u
 

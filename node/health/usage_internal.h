@@ -17,7 +17,7 @@
 /* What quotas.c knows of the cluster. */
 struct usage_cluster {
     const struct quota_record *record;
-    const struct quota_owner *ranges; /* says which keys this node owns */
+    const struct quota_owner *ranges; /* the key ranges that this node owns */
     uint64_t format;
     uint64_t format_index; /* of the log entry that set it */
     bool is_shared;        /* some limit or quota is counted by several nodes */
@@ -39,7 +39,7 @@ struct usage {
     uint64_t absorbed;                   /* index up to which pages were read */
     uint64_t written_ms;                 /* the leader's wall time of the last checkpoint */
     uint64_t absorbed_domains;           /* digest of the domains that they were read for */
-    uint64_t rows_dropped;               /* by the state machine */
+    uint64_t rows_dropped;               /* rows that the state machine dropped */
     uint64_t checkpoint_ns, expedite_ns; /* when the next may be sent; see is_due */
     uint64_t checkpoint_count;
     bool is_checkpointing, has_loaded;
@@ -60,7 +60,7 @@ struct usage {
 
 /* A call to the member, with the state needed to handle its response. */
 struct usage_call {
-    struct health_call call; /* first: it is freed as that */
+    struct health_call call; /* must be first: the struct is freed through it */
     uint64_t sent_ns;
     size_t size;
     uint32_t count;
@@ -95,7 +95,7 @@ void usage_close(struct usage *usage);
 void usage_follow(struct usage *usage, const struct usage_cluster *cluster,
                   const struct quota_node *nodes, uint32_t count);
 void usage_turn(struct usage *usage);
-/* False: it is not one of these messages, and still the caller's. */
+/* Takes `forwarded`, unless it is not a usage message: then it returns false. */
 bool usage_heard(struct usage *usage, struct member_forwarded *forwarded);
 void usage_returned(struct usage *usage, struct health_call *call);
 

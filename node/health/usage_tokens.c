@@ -108,7 +108,8 @@ static struct token_grant wait_or_refuse(uint64_t since_ns)
                                               : TOKEN_UNAVAILABLE};
 }
 
-/* Without an owner: there will be one soon, unless the cluster has no leader. */
+/* The result for a key without an owner. It gets one soon, unless the cluster has no
+ * leader. */
 static struct token_grant without_owner(const struct usage *usage)
 {
     return usage->health->leader != 0 ? (struct token_grant){.status = TOKEN_PENDING}

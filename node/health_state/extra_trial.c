@@ -1,5 +1,5 @@
-/* All breakers share one table of recent failures. A new entry replaces whichever is in its
- * place, so a full table lets more requests through, within the rates. */
+/* All breakers share one table of recent failures. A new entry replaces the one in its
+ * slot, so a full table lets more requests through, within the rates. */
 #include "node/health_state/extra_trial.h"
 
 #include "node/health_state/health_state_internal.h"

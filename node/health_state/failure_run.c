@@ -14,7 +14,7 @@ void failure_run_record(struct health_slot *endpoint, bool is_success, uint64_t 
 {
     const uint32_t run = LOAD(endpoint->run);
 
-    if (is_success) { /* writes nothing while all is well */
+    if (is_success) { /* writes nothing for a healthy endpoint */
         if (run != 0)
             STORE(endpoint->run, 0);
         if (health_slot_share(endpoint) < HEALTH_STATE_ALL)

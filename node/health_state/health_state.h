@@ -70,7 +70,7 @@ uint32_t health_state_excess(const struct health_state *health_state);
 enum health_state_by {
     HEALTH_STATE_BY_CLUSTER,  /* a verdict */
     HEALTH_STATE_BY_NODE,     /* this node alone */
-    HEALTH_STATE_BY_OPERATOR, /* forced */
+    HEALTH_STATE_BY_OPERATOR, /* a forced state */
     HEALTH_STATE_BY_COUNT
 };
 
@@ -142,7 +142,7 @@ struct health_outcomes {
 typedef void (*health_outcomes_fn)(void *owner, const struct health_outcomes *news);
 /* Collects all outcomes recorded since the last call. One thread at a time. `tell` runs
  * under the lock, so it must not call the functions that take it (ref, find, unref, count).
- * Without outcomes it costs one load per worker and 256 slots. */
+ * Without outcomes, its cost for each worker is one check for every 256 slots. */
 void health_state_collect(struct health_state *health_state, health_outcomes_fn tell,
                           void *owner);
 /* The failures so far whose client was dropped because a ring was full. */
@@ -184,7 +184,8 @@ struct health_request {
     struct rng *rng;
 };
 /* Whether the request is admitted. If it is a trial, *ret_trial is the number to record its
- * outcome with, else 0. A rejection updates health_slot_asked_ms. */
+ * outcome with, else 0. While the slot is restricted, every request updates
+ * health_slot_asked_ms. */
 bool health_slot_admit(struct health_slot *slot, const struct health_request *request,
                        uint64_t *ret_trial);
 /* Takes the trial that is on offer; 0: none for this client. */
@@ -209,7 +210,8 @@ void health_state_record_trial(struct health_slot *slot, uint64_t trial,
                                enum health_state_outcome outcome, uint64_t client,
                                uint64_t now_ms);
 
-/* Details for a rejection. This one gives the seconds for Retry-After, at least 1. */
+/* Details for a rejection: the seconds for Retry-After (at least 1), the log index of the
+ * verdict, and the source of the decision. */
 uint32_t health_slot_retry_after_s(const struct health_slot *slot, uint64_t now_ms);
 uint64_t health_slot_verdict(const struct health_slot *slot);
 enum health_state_by health_slot_by(const struct health_slot *slot);

@@ -25,15 +25,15 @@ enum symptom {
 #define SYMPTOM_REQUEST_MS 10000u
 
 struct symptom_rules {
-    uint32_t failed_checks; /* in a row that make a symptom */
+    uint32_t failed_checks; /* this many in a row make a symptom */
     bool is_tls_unchecked;  /* checks connect, and only requests do the TLS handshake */
-    uint64_t check_ms;      /* how long it lasts after the last one */
+    uint64_t check_ms;      /* how long a symptom lasts after the last failed check */
 };
 
 /* Records the result of a health check. SYMPTOM_NONE: it passed. */
 void symptom_record_check(struct health_slot *endpoint, enum symptom symptom,
                           uint64_t now_ms);
-/* Records the outcomes of requests. News of other slots than endpoints is ignored. */
+/* Records the outcomes of requests. Outcomes of Services and routes are ignored. */
 void symptom_record_requests(const struct health_outcomes *news, uint64_t now_ms);
 /* A probe of another node has found an endpoint or a Service working again. Failures of it
  * before now no longer count. */

@@ -38,5 +38,5 @@ void health_wakeup_signal(struct health_state *health_state)
                                   memory_order_acq_rel))
         return;
     ssize_t written = write(health_state->alarm_fd, &one, sizeof one);
-    (void)written; /* it fails only where it is readable already */
+    (void)written; /* fails only if the eventfd is already readable */
 }

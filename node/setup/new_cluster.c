@@ -1,5 +1,5 @@
-/* Every secret except the first node's own key is sealed before it is written to the store.
- * Key files are readable only by their owner. */
+/* The CA's key is sealed before it is written to the store, and the join token's secret is
+ * stored only as a hash. Key files are readable only by their owner. */
 #include "node/setup/new_cluster.h"
 
 #include "model/formats/units.h"

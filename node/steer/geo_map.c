@@ -75,7 +75,7 @@ uint32_t geo_map_find(const struct geo_map *map, const uint8_t *address, bool is
     unsigned scope = 0;
 
     memcpy(key, address, is_v6 ? 16 : 4);
-    while (low < high) { /* the first that begins after it */
+    while (low < high) { /* finds the first prefix that begins after the address */
         uint32_t middle = low + (high - low) / 2;
         if (memcmp(prefixes[middle].low, key, 16) <= 0)
             low = middle + 1;

@@ -25,7 +25,8 @@ struct geo_map {
     uint32_t counts[2];
 };
 
-/* Among equal prefixes the first item wins. Sorts `items`. False: out of memory. */
+/* Among equal prefixes the lowest region number wins. Sorts `items`. False: out of
+ * memory. */
 bool geo_map_build(struct arena *arena, struct geo_map_item *items, size_t count,
                    struct geo_map *ret_map);
 

@@ -11,7 +11,7 @@ struct place { /* a region with candidates */
     uint32_t region; /* in the steering config, or GEO_MAP_NONE */
     uint32_t weight, rank;
     uint64_t total, best; /* of its candidates' weights */
-    bool is_done;         /* or takes no part */
+    bool is_done;         /* already picked, or excluded */
 };
 
 struct candidate {

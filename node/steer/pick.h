@@ -59,7 +59,7 @@ struct node_table {
 enum pick_for { PICK_IP4, PICK_IP6, PICK_PORT };
 
 struct pick {
-    uint8_t node;      /* index in the chart */
+    uint8_t node;      /* index in the node table */
     uint8_t address;   /* of the family asked for */
     uint16_t priority; /* 0: the nearest */
     uint16_t weight;   /* among those of a priority; 1 at least */

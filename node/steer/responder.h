@@ -40,8 +40,8 @@ struct responder_options {
     const char *line;
 };
 
-/* Opens the sockets and starts the thread. Until it has a configuration and a chart, it
- * responds with SERVFAIL, so that resolvers try another server. */
+/* Opens the sockets and starts the thread. Until it has a configuration and a node table,
+ * it responds with SERVFAIL, so that resolvers try another server. */
 enum result responder_open(const struct responder_options *options,
                            struct responder **ret_responder, struct error *err);
 /* Closes the sockets and stops the thread. Accepts NULL. */

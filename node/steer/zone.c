@@ -1,4 +1,5 @@
-/* Names are compared with the zone's label by label. Records are generated, not stored. */
+/* A name is compared with the zone's name label by label. Records are generated, not
+ * stored. */
 #include "node/steer/zone.h"
 
 #define STEADY_TTL_S         3600 /* of SOA and NS, which seldom change */

@@ -70,7 +70,7 @@ struct command_type {
     const char *name;
     bool configuration; /* advances the revision if it changed something */
     enum result (*apply)(
-        struct command_context *call); /* GW_OK, or GW_IO/GW_DAMAGED: halts */
+        struct command_context *call); /* any result but GW_OK halts the store */
     uint64_t since;                    /* the first stored format that allows it; 0: all */
 };
 
@@ -90,8 +90,8 @@ struct transaction {
                              none of the keys may ever have existed */
     const struct transaction_item *items;
     size_t item_count;
-    struct slice message; /* why, for the history; at most HISTORY_MESSAGE bytes, from
-                             stored format 2 on */
+    struct slice message; /* the reason, for the history; at most HISTORY_MESSAGE bytes,
+                             from stored format 2 on */
 };
 /* Each _encode writes a whole command, envelope and body, ready to be proposed;
  * false when it did not fit the buffer or a field is out of bounds. */
@@ -142,7 +142,7 @@ bool tick_encode(struct buffer *out, const struct command_header *header);
 struct command_detail {
     struct slice text;
     uint64_t number;
-    uint64_t key_count; /* in all */
+    uint64_t key_count; /* including those not listed */
     struct slice keys[COMMAND_DETAIL_KEYS];
     unsigned key_listed;
 };

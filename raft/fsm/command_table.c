@@ -89,7 +89,7 @@ static bool stop_at_first(void *owner, struct slice key, const struct record *re
     return false;
 }
 
-/* A region must be defined once any is. */
+/* Once any Region is defined, a node's region must be one of them. */
 static enum result region_is_known(struct txn *txn, struct slice region, bool *ret_is_known)
 {
     bool has_regions = false;
@@ -245,8 +245,9 @@ struct inheritance {
     char role[16], zone[NODE_NAME_LIMIT + 1];
 };
 
-/* The predecessor is the node that is replaced, or one that a recovery left behind. If the
- * cluster has forgotten it, the joiner may only ask to stay a witness or a stand-by. */
+/* The predecessor is the node that is replaced, or one that a recovery excluded. If the
+ * cluster has no record of it, the joining node may only ask to stay a witness or a
+ * standby. */
 static enum result read_inheritance(struct command_context *call,
                                     const struct node_record *node,
                                     struct inheritance *inheritance)

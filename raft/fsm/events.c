@@ -91,7 +91,7 @@ enum result events_configured(struct command_context *call)
     struct retention retention;
     enum result result = mark_get(call->txn, &mark);
 
-    if (result != GW_OK) /* the first one reads it */
+    if (result != GW_OK) /* the first event reads the setting */
         return result == GW_NOT_FOUND ? GW_OK : result;
     result = retention_get(call->txn, &retention);
     if (result != GW_OK || retention.events == mark.keep)

@@ -161,7 +161,7 @@ void faults_orders(const struct faults *faults, struct fault_orders *ret_orders)
         if (fault->kind == FAULT_LINK)
             ret_orders->cuts[ret_orders->cut_count++] =
                 (struct fault_cut){fault->peer, fault->directions, fault->until_ms};
-        /* Of several the longest delay counts, for as long as that one lasts. */
+        /* Among several store faults, the one with the longest delay applies. */
         if (fault->kind == FAULT_STORE && fault->delay_ms > ret_orders->delay_ms) {
             ret_orders->delay_ms = fault->delay_ms;
             ret_orders->delay_until_ms = fault->until_ms;

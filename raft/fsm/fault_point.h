@@ -87,7 +87,7 @@ struct fault_cut {
     unsigned directions;
     uint64_t until_ms;
 };
-struct fault_orders { /* to the member */
+struct fault_orders { /* the faults that the Raft member injects */
     size_t cut_count;
     struct fault_cut cuts[FAULTS_ARMED_MAX];
     uint64_t delay_ms, delay_until_ms; /* of the store */

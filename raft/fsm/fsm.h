@@ -24,7 +24,7 @@ struct fsm {
 enum result fsm_apply(void *owner, struct txn *txn, uint64_t index, struct slice entry,
                       struct store_apply_result *answer);
 
-/* The commands every cluster has: transactions, nodes, tokens, ticks. */
+/* The table of all commands (enum command_number). */
 extern const struct command_type cluster_commands[];
 extern const size_t cluster_command_count;
 

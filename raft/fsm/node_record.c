@@ -1,5 +1,5 @@
-/* Packs and unpacks the cluster's own records: an array per record, first a
- * format number, so that a later format can be told apart. */
+/* Packs and unpacks the cluster's own records: each is an array that starts with a format
+ * number, so that a later format can be recognised. */
 #include "raft/fsm/node_record.h"
 
 #include "base/unpack.h"

@@ -1,9 +1,9 @@
-/* Sessions: two rows each in ENV_SESSIONS,
+/* Each session has two rows in ENV_SESSIONS:
  *
  *   'c' client               → {sequence, time, result, revision, configuration, detail}
- *   't' time (big) client    → empty
+ *   't' time (big-endian) client    → empty
  *
- * the second so that the oldest are found without looking at the others. */
+ * The second row finds the oldest sessions without a scan of all. */
 #include "raft/fsm/session.h"
 
 #include <stdlib.h>
@@ -140,7 +140,7 @@ enum result session_check(struct txn *txn, struct slice client, uint64_t sequenc
             memcpy(copy, detail.data, detail.size);
         }
         session.answer.detail = slice_of(copy, detail.size);
-        session.answer.configuration = false; /* this entry moves nothing */
+        session.answer.configuration = false; /* a duplicate changes nothing */
         *answer = session.answer;
         *ret_verdict = SESSION_REPEAT;
     }

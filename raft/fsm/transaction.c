@@ -1,8 +1,8 @@
-/* A change of the configuration: preconditions first, over all keys, then records and one
- * entry of the history.
+/* Applies a configuration change. It checks the preconditions of all keys, and then writes
+ * the records and one history entry.
  *
- * Values read from the transaction are valid until it writes: what the history needs of
- * the old ones is packed before the first write. */
+ * Values read from the transaction are valid only until it writes, so the old values that
+ * the history needs are packed before the first write. */
 #include "raft/fsm/transaction.h"
 
 #include "model/catalog/resource.h"

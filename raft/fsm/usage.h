@@ -4,8 +4,8 @@
  *   "_usages"     struct usage_mark
  *
  * An entry holds usage that one node admitted, and a number by which it is applied once. It
- * does not move the revision. Each entry also removes what has expired from a few pages, so
- * expiry needs no entries of its own. Written from stored format 7 on. */
+ * does not advance the revision. Each entry also removes what has expired from a few pages,
+ * so expiry needs no entries of its own. Written from stored format 7 on. */
 #ifndef GW_RAFT_FSM_USAGE_H
 #define GW_RAFT_FSM_USAGE_H
 

@@ -28,7 +28,7 @@ enum member_mail_type {
     MEMBER_MAIL_REQUEST,   /* struct member_request, completed */
     MEMBER_MAIL_VIEW,      /* struct member_view: on change and once a second */
     MEMBER_MAIL_FORWARDED, /* struct member_forwarded: reply exactly once */
-    MEMBER_MAIL_VISIBLE,   /* struct member_visible: more is committed to the env */
+    MEMBER_MAIL_VISIBLE,   /* struct member_visible: new entries are visible */
     MEMBER_MAIL_RELAY      /* struct member_relay: another gateway's connection */
 };
 struct member_mail {
@@ -66,7 +66,7 @@ struct member_request {
     enum result result;
     uint64_t index, revision;
     struct buffer reply; /* owned */
-    void *owner;         /* the caller's */
+    void *owner;         /* for the caller's use */
 };
 void member_request_init(struct member_request *call, enum member_request_type type,
                          struct mailbox *reply_to);
@@ -75,7 +75,7 @@ void member_request_deinit(struct member_request *call);
 struct member_peer {
     uint64_t id;
     bool connected;   /* its consensus link is open */
-    uint64_t seen_ms; /* instant_monotonic_ms of the last frame; 0: never */
+    uint64_t seen_ms; /* monotonic time of the last frame; 0: never */
     bool is_cloned;   /* a second process with its identity is being refused */
     char clone_address[PEER_ADDRESS_SIZE]; /* as that process advertises it */
     char
@@ -85,7 +85,7 @@ struct member_peer {
 
 struct member_view { /* heap; the receiver frees it */
     struct member_mail head;
-    uint64_t at_ms;         /* instant_monotonic_ms */
+    uint64_t at_ms;         /* time_monotonic_ms() */
     uint64_t life;          /* member_options.life */
     enum result halt_cause; /* GW_OK: not halted; GW_DISK_LOW: out of disk space */
     bool is_removed;        /* a peer reports that this node was removed from the cluster */
@@ -116,7 +116,7 @@ struct member_visible { /* heap, freed by free() */
 
 struct member_relay { /* heap, freed by free() */
     struct member_mail head;
-    int fd; /* the receiver's; nothing was read from it */
+    int fd; /* the receiver owns it; nothing was read from it */
 };
 
 /* The raft section of the Cluster resource. */
@@ -154,7 +154,7 @@ struct member_options {
     const struct slice *seeds; /* peer.seeds; copied, PEER_SEEDS_MAX at most */
     size_t seed_count;
     const struct command_type *commands;
-    size_t command_count; /* the FSM's table; ends with number 0 */
+    size_t command_count; /* of `commands`, the state machine's table */
     struct member_settings shape;
     bool is_disk_low;
     uint64_t life; /* the owner's generation; copied into views and forwarded requests */
@@ -173,7 +173,7 @@ void member_close(struct member *member);
 
 /* Thread-safe. Takes `call` until it is posted back to its `reply_to` mailbox. */
 void member_post(struct member *member, struct member_request *call);
-/* Thread-safe. Sets this node's status payload (copied, at most 16 KiB). It is sent to
+/* Thread-safe. Sets this node's status payload (copied, at most 30 KiB). It is sent to
  * every peer on change and once a second. */
 void member_status_set(struct member *member, struct slice status);
 

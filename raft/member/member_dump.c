@@ -85,8 +85,8 @@ static void done(uv_work_t *work, int status)
         log_event(LOG_WARN, "member", "dump failed", LOG_U64("peer", to),
                   LOG_STR("why", dump->err.text),
                   LOG_MESSAGE("could not create or read the snapshot for a peer"));
-        replica_dump_ready(member->replica, to, NULL); /* whichever it waits for; */
-        replica_dump_piece(member->replica, to, NULL); /* the work is gone then */
+        replica_dump_ready(member->replica, to, NULL); /* it waits for one of these two, */
+        replica_dump_piece(member->replica, to, NULL); /* and either call frees `dump` */
     } else if (!dump->is_made) {
         made(dump);
     } else {

@@ -28,7 +28,7 @@ struct member {
     struct membership_plan membership_plan;
     struct member_settings shape;
     struct raft_timeouts raft_timeouts;
-    uint64_t round_trip_ms; /* the last that was known; 0: none */
+    uint64_t round_trip_ms; /* the last known value; 0: none */
     struct step_down step_down;
     unsigned applied_heartbeat_ms, applied_election_ms,
         applied_handicap; /* last passed to the replica */

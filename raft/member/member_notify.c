@@ -101,8 +101,8 @@ void member_settle(struct member *member)
     if (member->view_wanted)
         post_view(member, time_monotonic_ms());
     if (store_is_halted(member->store) && !member->is_halted) {
-        /* Fail-stop of the member: no vote, no acknowledgement, no link; the proxy goes on.
-         */
+        /* The member stops voting and acknowledging, and closes its links. The proxy keeps
+         * serving. */
         member->is_halted = true;
         replica_halt(member->replica);
         peers_close(&member->peers);

@@ -16,8 +16,8 @@ struct pending {
     uint64_t sent_to; /* FORWARD: 0: waits for a leader */
 };
 
-/* The wall time of a log entry is the leader's. A join keeps the time that its proposer
- * gave it, the cluster's, because the state machine compares the token's expiry with it. */
+/* The wall time of a log entry is the leader's. A join keeps the cluster time that its
+ * proposer set, because the state machine compares the token's expiry with it. */
 static uint64_t wall_ms_of(struct slice command)
 {
     struct command_header header;

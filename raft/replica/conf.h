@@ -1,7 +1,7 @@
-/* Raft configurations as bytes: checked before libraft, which checks nothing,
- * sees them. The format is libraft's own: version, count, then id, address (NUL
- * ended), role for each; zeros up to a multiple of 8. Our addresses are the id in
- * decimal. Pure; any thread. */
+/* Encoded Raft configurations. They are validated here, because libraft does not validate
+ * them. The format is libraft's own: version, count, then id, address (NUL ended), role for
+ * each; zeros up to a multiple of 8. Our addresses are the id in decimal. Pure; any
+ * thread. */
 #ifndef GW_RAFT_REPLICA_CONF_H
 #define GW_RAFT_REPLICA_CONF_H
 

@@ -18,7 +18,7 @@ void log_bytes_restart(struct log_bytes *log, uint64_t next)
     log->sum_first = 0;
 }
 
-/* Bytes up to and with `index`. */
+/* Bytes up to and including `index`. */
 static uint64_t sum_at(const struct log_bytes *log, uint64_t index)
 {
     if (log->next == log->first || index < log->first)

@@ -100,7 +100,7 @@ struct follower *follower_of(struct replica *replica, uint64_t id)
     return follower;
 }
 
-/* Forgets a peer that is in no configuration any more. */
+/* Once the table is half full, drops peers that are not in the configuration. */
 static void forget_strangers(struct replica *replica)
 {
     for (unsigned i = 0; i < replica->peer_count;) {
@@ -158,7 +158,7 @@ static void begin_leading(struct replica *replica)
         follower->sent_commit = 0;
         follower->acked = (struct store_position){0};
         follower->is_restored = false;
-        /* They have just voted for us, or some of them have. */
+        /* A majority has just voted, so all peers count as heard. */
         follower->heard_ms = replica->now_ms;
     }
 }
@@ -283,7 +283,7 @@ void replica_tick(struct replica *replica, uint64_t now_ms)
     if (replica->now_ms - replica->last_tick_ms >= every) {
         replica->last_tick_ms = replica->now_ms;
         if (is_leading(replica))
-            read_before_heartbeats(replica); /* libraft's carry the round too */
+            read_before_heartbeats(replica); /* its heartbeats carry the round too */
         restored_before_tick(replica);
         single_voter_before_tick(replica);
         replica->tick(&replica->io);

@@ -88,7 +88,8 @@ struct replica_options {
     /* A lagging peer needs a dump: make it off-thread (store/dump_source.h), then call
      * replica_dump_ready. */
     void (*dump_wanted)(void *owner, uint64_t to);
-    /* A piece of it: read it off-thread, then call replica_dump_piece. One at a time. */
+    /* A piece of the dump is needed: read it off-thread, then call replica_dump_piece. One
+     * at a time. */
     void (*dump_read)(void *owner, uint64_t to, uint64_t number);
     /* The dump is no longer needed. Work in progress for it must not report back. */
     void (*dump_over)(void *owner, uint64_t to);
@@ -154,7 +155,7 @@ enum result replica_add(struct replica *replica, uint64_t id);
 enum result replica_assign(struct replica *replica, uint64_t id, enum replica_role role);
 enum result replica_remove(struct replica *replica, uint64_t id);
 enum result replica_transfer(struct replica *replica, uint64_t id); /* 0: the best voter */
-/* Stops taking part for the life of the process (an I/O error, or asked). */
+/* Stops taking part for the life of the process (after an I/O error, or on request). */
 void replica_halt(struct replica *replica);
 
 struct replica_server {

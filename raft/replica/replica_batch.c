@@ -7,7 +7,7 @@
  * commit index and the read round are those at the time of sending. */
 #include "raft/replica/replica_internal.h"
 
-/* All of it stays on the consensus link. */
+/* A batch is small enough for the consensus link. */
 #define GATHER_BYTES   (BULK_BYTES - 4096)
 #define GATHER_ENTRIES 4096
 

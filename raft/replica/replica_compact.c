@@ -77,7 +77,7 @@ void compact_begin(struct replica *replica)
         kept = for_dumps;
     if (index - replica->label.index < replica->options.snapshot_threshold)
         replica->counters.compacted_by_bytes++;
-    /* One at least: none would make it an install. */
+    /* At least one, because io_snapshot_put treats 0 trailing entries as an install. */
     raft_set_snapshot_trailing(&replica->raft, kept > 0 ? kept : 1);
 }
 

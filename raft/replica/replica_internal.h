@@ -36,7 +36,8 @@
 #define PEERS_LIMIT     64
 #define MARKER_SIZE     8 /* what libraft has instead of a snapshot's data: a dump's id */
 
-/* libraft's, not in its header. The first is called by its uv backend only. */
+/* libraft functions that its header does not declare. Within libraft, only the uv backend
+ * calls the first. */
 void LegacyFireCompletedRequests(struct raft *r);
 raft_term TrailTermOf(const struct raft_trail *t, raft_index index); /* asserts index > 0 */
 
@@ -62,7 +63,7 @@ struct io_job {
 
 struct outgoing {
     struct list_link link;
-    uint64_t sequence; /* may go once this is durable */
+    uint64_t sequence; /* sent once this store sequence is durable */
     uint64_t to;
     bool bulk;
     struct buffer bytes;
@@ -243,7 +244,7 @@ void proposals_reply(struct replica *replica);
  * takes one. */
 void compact_update_thresholds(struct replica *replica, uint64_t applied);
 void compact_begin(struct replica *replica);
-/* After an append: how much of the log's end may be on its way to a peer. */
+/* Call after an append. Limits the entries in flight to a peer to INFLIGHT_BYTES. */
 void compact_window(struct replica *replica);
 
 /* replica_io.c */
@@ -271,7 +272,8 @@ bool single_voter_may_campaign(struct replica *replica);
 void restored_suspect(struct replica *replica, struct follower *follower);
 /* Leader: libraft has processed a result from the peer. */
 void restored_note_match(struct replica *replica, struct follower *follower);
-/* A message of raft/replica/wire_acked.h; `follower` may be NULL. GW_MALFORMED. */
+/* A message of raft/replica/wire_acked.h; `follower` may be NULL. Returns GW_MALFORMED if
+ * it does not decode. */
 enum result restored_receive(struct replica *replica, struct follower *follower,
                              struct slice bytes);
 void restored_before_tick(struct replica *replica);
@@ -302,7 +304,7 @@ void send_commit_index(struct replica *replica);
 void send_close(struct replica *replica);
 
 /* replica_dump.c */
-/* What send_from_core does with an InstallSnapshot. */
+/* Starts a dump transfer. send_from_core calls it for an InstallSnapshot. */
 void dump_ask(struct replica *replica, struct follower *follower,
               const struct raft_install_snapshot *args);
 void dump_acked(struct replica *replica, struct follower *follower,
@@ -313,7 +315,7 @@ void dump_tick(struct replica *replica);
 void dump_end(struct replica *replica, struct follower *follower, bool is_done);
 
 /* replica_stage.c */
-/* GW_MALFORMED */
+/* Returns GW_MALFORMED for an invalid piece. */
 enum result stage_receive(struct replica *replica, struct follower *follower,
                           const struct wire_dump *piece);
 void stage_complete(struct replica *replica, struct io_job *job);

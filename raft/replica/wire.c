@@ -1,5 +1,5 @@
-/* The codec. Entries of one AppendEntries share one block, which is what
- * libraft calls a batch and frees as one. */
+/* The entries of one AppendEntries share one allocation, which libraft calls a batch and
+ * frees as a whole. */
 #include "raft/replica/wire.h"
 
 #include "base/unpack.h"

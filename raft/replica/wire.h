@@ -27,13 +27,13 @@ struct wire_message {
 /* Appends the message to `out`. InstallSnapshot carries only the id `dump`, not the
  * data. */
 bool wire_encode(struct buffer *out, const struct wire_message *message);
-/* An AppendEntries in parts: entries one by one, then the message around them, whose
- * n_entries they are. */
+/* Encodes an AppendEntries in two steps: each entry by itself, and then the message.
+ * `entries` must hold args->n_entries encoded entries. */
 void wire_encode_entry(struct buffer *out, const struct raft_entry *entry);
 bool wire_encode_append(struct buffer *out, const struct raft_append_entries *args,
                         uint64_t round, struct slice entries);
-/* Fills a message whose memory is libraft's to free once delivered, else
- * wire_free. False, with nothing to free, when malformed. */
+/* Decodes a message. libraft frees it once it is delivered; otherwise call wire_free.
+ * Returns false, with nothing to free, if it is malformed. */
 bool wire_decode(struct slice bytes, struct wire_message *ret_message);
 void wire_free(struct wire_message *message);
 

@@ -1,6 +1,6 @@
 /* One report per peer is kept until this node reaches its index. The oldest is kept,
  * because a node that always lags slightly would otherwise never compare any. A comparison
- * is valid for 30 seconds. */
+ * is valid for at least DIVERGENCE_FRESH_MS. */
 #include "raft/rules/divergence.h"
 
 static struct divergence_known *known_of(struct divergence *divergence, uint64_t id)

@@ -47,7 +47,7 @@ struct membership_plan_options {
 struct membership_plan {
     struct {
         uint64_t id;
-        uint64_t caught_up_ms; /* since when it has been; 0: is not */
+        uint64_t caught_up_ms; /* since when it has been caught up; 0: it is not */
         uint64_t seen_ms;      /* when it was last reachable, or first asked about */
     } nodes[MEMBERSHIP_PLAN_NODES];
     size_t count;

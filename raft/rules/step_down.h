@@ -16,7 +16,7 @@
 #define STEP_DOWN_LOSSES     3
 #define STEP_DOWN_WINDOW_MS  60000
 #define STEP_DOWN_BACKOFF_MS 60000
-#define STEP_DOWN_STALL_MS   2000 /* or four elections, where that is longer */
+#define STEP_DOWN_STALL_MS   2000 /* or four election timeouts, if that is longer */
 #define STEP_DOWN_RETRY_MS   5000 /* between two transfer attempts */
 #define STEP_DOWN_LOW_MS     2000 /* the same with a low disk */
 #define STEP_DOWN_MUST_MS    500  /* the same if it must not lead */
@@ -48,7 +48,7 @@ struct step_down_advice {
     const char *why;   /* the reason for hand_over, for the log */
 };
 
-/* Every 100 ms or so. `now_ms` is above 0 and never goes back. */
+/* Call it about every 100 ms. `now_ms` is above 0 and never goes back. */
 struct step_down_advice step_down_next(struct step_down *step_down,
                                        const struct step_down_input *news, uint64_t now_ms);
 

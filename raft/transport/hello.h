@@ -55,7 +55,8 @@ struct hello {
 };
 
 bool hello_encode(const struct hello *hello, struct buffer *out);
-/* GW_MALFORMED. Unknown keys are skipped, so that a later version may add some. */
+/* Returns GW_MALFORMED if it does not decode. Unknown keys are skipped, so that a later
+ * version may add some. */
 enum result hello_decode(struct slice body, struct hello *ret_hello, struct error *err);
 /* Checks the peer's hello against ours and against its certificate. Returns GW_FOREIGN,
  * GW_NEWER or GW_FORBIDDEN with a message if they are incompatible. */

@@ -89,7 +89,7 @@ void peers_close(struct peers *peers);
 bool peers_is_closed(const struct peers *peers);
 void peers_deinit(struct peers *peers);
 
-/* Dials what is missing, sends the status when it is due. Every 50 ms or so. */
+/* Dials missing links and sends the status when it is due. Call it about every 50 ms. */
 void peers_tick(struct peers *peers, uint64_t now_ms);
 /* Dials a node that is not a peer, only so that both sides see the mismatching hellos. */
 void peers_greet(struct peers *peers, uint64_t id, const char *address);
@@ -101,7 +101,7 @@ bool peers_is_clone(const struct peers *peers);
 void peers_nodes(struct peers *peers, const struct member_node *nodes, size_t count,
                  uint64_t visible);
 void peers_status(struct peers *peers, struct slice status);
-/* For links from now on; shared. */
+/* Sets the TLS contexts (shared) for new links. */
 void peers_credentials(struct peers *peers, struct tls_context *server,
                        struct tls_context *client);
 
@@ -128,7 +128,7 @@ uint64_t peer_seen_ms(const struct peer *peer);
 void peers_seeds(struct peers *peers, const struct slice *seeds, size_t count);
 /* Notes an address to try for a peer that is not connected. `peer` may be NULL. */
 void peers_hint(struct peer *peer, struct slice address);
-/* A PEER_ADDRESSES frame. GW_MALFORMED. */
+/* Handles a PEER_ADDRESSES frame. Returns GW_MALFORMED if it does not decode. */
 enum result peers_take_addresses(struct peers *peers, struct slice body);
 void peers_search(struct peers *peers, uint64_t now_ms);
 

@@ -297,7 +297,7 @@ void arbiter_receive(struct arbiter *arbiter, const struct message_item *item,
     switch (item->type) {
     case MESSAGE_VOTE:
         word->vote = item->vote;
-        if (word->vote.at_ms > now_ms) /* else it would never grow old */
+        if (word->vote.at_ms > now_ms) /* or the vote would never expire */
             word->vote.at_ms = now_ms;
         break;
     case MESSAGE_CLAIM:
@@ -335,7 +335,7 @@ static void refill(struct arbiter *arbiter, uint64_t now_ms)
     arbiter->filled_ms = now_ms;
 }
 
-/* Until the next token is whole; a second at most, since the rate may be changed. */
+/* The time until the next token, but at most a second, because the rate may change. */
 static uint64_t token_wait_ms(const struct arbiter *arbiter)
 {
     const uint64_t wait_ms =
@@ -387,7 +387,7 @@ void arbiter_take(struct arbiter *arbiter, uint64_t now_ms, struct arbiter_work 
         turn_to(arbiter, container_of(arbiter->ready.next, struct subject, link), now_ms,
                 ret_work);
     }
-    /* A tick found on the way waits for the acts that were found before it. */
+    /* A due tick waits for the actions that were found before it. */
     ret_work->is_tick = arbiter->is_tick_due && ret_work->act_count == 0;
     if (ret_work->is_tick)
         arbiter->is_tick_due = false;
@@ -405,7 +405,7 @@ void arbiter_settle(struct arbiter *arbiter, uint64_t now_ms)
     while ((link = list_take_first(&arbiter->proposed)) != NULL) {
         struct subject *subject = container_of(link, struct subject, link);
 
-        /* Its record is as it was. */
+        /* The proposal did not change its record. */
         arbiter->counters.vain++;
         subject->is_proposed = false;
         subject->held_ms = now_ms + ARBITER_AGAIN_MS;

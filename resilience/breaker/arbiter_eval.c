@@ -417,7 +417,7 @@ static uint64_t wake_of(const struct arbiter *arbiter, const struct subject *sub
     return wake_ms;
 }
 
-/* Nothing of it is worth keeping. */
+/* Whether the subject has no record, and only idle votes. */
 static bool is_idle(const struct subject *subject)
 {
     for (size_t i = 0; i < subject->word_count; i++)

@@ -9,7 +9,7 @@
 #include "base/wheel.h"
 
 #define ARBITER_AGAIN_MS 200 /* retry delay after an action that changed nothing */
-#define ARBITER_CLAIMS   4   /* kept for a key; the oldest goes */
+#define ARBITER_CLAIMS   4   /* kept for a key; the oldest is dropped */
 #define ARBITER_DOUBTS   2   /* Services that open before an egress failure is suspected */
 #define ARBITER_DOUBT_MS 500 /* how long further Services then wait to open */
 #define ARBITER_ASK_IDLE 2   /* idle nodes asked to confirm a single node's vote */

@@ -59,7 +59,7 @@ static void forget_suspects(struct breaker *breaker, uint64_t now_ms)
     breaker->suspect_count = kept;
 }
 
-/* When all are taken, the oldest goes. */
+/* If the list is full, the oldest suspect is dropped. */
 static void suspect(struct breaker *breaker, uint64_t node, uint64_t now_ms)
 {
     forget_suspects(breaker, now_ms);

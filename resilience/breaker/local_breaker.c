@@ -110,8 +110,8 @@ void local_breaker_count(struct local_breaker *alone, uint32_t good, uint32_t ba
     alone->good += good;
 }
 
-/* Enough time and requests, or more time and one success; without requests the
- * step holds, except with series. */
+/* A step ends after enough time and requests, or after a longer time and one success.
+ * Without requests it ends only if rules->has_series is set. */
 static bool is_step_over(const struct local_breaker *alone,
                          const struct breaker_rules *rules, uint64_t now_ms)
 {

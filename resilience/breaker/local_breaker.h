@@ -23,7 +23,7 @@ struct local_breaker { /* all zero: closed, with times not doubled */
     uint32_t successes;      /* of probes, in a row */
     uint32_t step;           /* of the ramp */
     uint32_t requests, good; /* since the step began */
-    uint64_t next_ms;        /* OPEN: the next probe not before; FORCED: it ends */
+    uint64_t next_ms; /* OPEN: the earliest next probe; FORCED: when the state ends */
     uint64_t
         since_ms; /* of the step; CLOSED: of the time that counts towards a lower level */
     bool is_doubled;
@@ -36,7 +36,7 @@ void local_breaker_begin(struct local_breaker *alone, const struct breaker_rules
 /* Share of requests let through, in 1/10,000. */
 uint32_t local_breaker_share(const struct local_breaker *alone,
                              const struct breaker_rules *rules);
-/* A probe may go, if none is under way. */
+/* Whether a probe is due. The caller checks that none is in flight. */
 bool local_breaker_wants_probe(const struct local_breaker *alone, uint64_t now_ms);
 void local_breaker_probed(struct local_breaker *alone, const struct breaker_rules *rules,
                           bool is_good, struct rng *rng, uint64_t now_ms);

@@ -6,8 +6,9 @@
  * upstream fails half of them, the other half would end it at once. With a local_eject_ms
  * of 0 nothing is blocked, and the struct only carries the bad vote.
  *
- * It is never replicated. Without a quorum, resilience/breaker/local_breaker.h replaces it.
- * Used on the observer's thread. */
+ * From stored format 7 on, probe_series.h times the trials instead. A local ejection is
+ * never replicated. Without a quorum, resilience/breaker/local_breaker.h replaces it. Used
+ * on the observer's thread. */
 #ifndef GW_RESILIENCE_BREAKER_LOCAL_EJECT_H
 #define GW_RESILIENCE_BREAKER_LOCAL_EJECT_H
 
@@ -18,7 +19,7 @@
 
 struct local_eject { /* all zero: there is none */
     uint64_t until_ms;
-    uint64_t trial_ms;            /* the next one not before */
+    uint64_t trial_ms;            /* the earliest time of the next trial */
     uint32_t successes, failures; /* of trials, in a row */
     bool has_succeeded;
 };

@@ -38,7 +38,7 @@ enum observer_check {
 struct observer_service {
     const struct breaker_rules *rules; /* borrowed until observer_configured */
     uint32_t panic_below;              /* available endpoints, in 1/10,000 */
-    /* Panic is judged on the endpoints of this node's region. */
+    /* Only the endpoints of this node's region count for panic mode. */
     uint32_t remote_count; /* endpoints that do not count for it */
     bool is_remote;        /* the key is one of them */
     uint32_t request_ms;   /* how long a request may take, as a probe */
@@ -65,13 +65,13 @@ struct observer_decision {
     uint64_t next_ms; /* monotonic: when it may change at the earliest; 0: not known */
 };
 
-/* One trial request or health check to the key. observer_probed ends it, once. It counts as
- * failed if it has not ended by `until_ms`. */
+/* One trial request or health check to the key. observer_probed ends it, once. If it has
+ * not ended by `until_ms`, it counts as failed, or a series abandons it. */
 struct observer_probe {
     uint64_t number;   /* never 0, never used before */
-    uint64_t call_ms;  /* a request may begin it before this; 0: none may */
+    uint64_t call_ms;  /* a request may start it before this time; 0: never */
     uint64_t barred;   /* the client that failed the last trial and is excluded; or 0 */
-    uint64_t check_ms; /* then a check may, before this; 0: none may */
+    uint64_t check_ms; /* otherwise a check may, before this time; 0: never */
     uint64_t until_ms;
     uint32_t
         connect_ms;  /* a check fails if it has not connected by then; 0: no such limit */
@@ -92,9 +92,9 @@ struct observer_hooks {
     void (*probe)(void *owner, void *tag, const struct observer_probe *probe);
     /* When a request was last rejected; 0: never. */
     uint64_t (*asked_ms)(void *owner, void *tag);
-    /* Is this node one of those that check the key? */
+    /* Whether this node is one of those that check the key. */
     bool (*is_prober)(void *owner, void *tag);
-    /* Has that node been heard lately? NULL: always. */
+    /* Whether that node was heard from recently. NULL: always. */
     bool (*is_live)(void *owner, uint64_t node);
 };
 
@@ -152,7 +152,8 @@ void observer_check_failed(struct observer *observer, struct slice name,
  */
 bool observer_is_serving(const struct observer *observer, struct slice name,
                          uint32_t span_ms, const struct observer_time *time);
-/* May regular checks of an endpoint be sent? Not while it or its Service is out. */
+/* Whether periodic checks of an endpoint may be sent. They pause while it or its Service is
+ * out. */
 bool observer_may_check(const struct observer *observer, struct slice name);
 /* Whether the open egress breaker blocks this Service. */
 bool observer_is_cut(const struct observer *observer, struct slice name);

@@ -1,6 +1,6 @@
 /* This node's vote on the egress breaker, derived once per turn from its view of each
  * Service. The key is kept while any Service has requests, so that a node that reaches its
- * Services can vote for it. */
+ * Services can vote that egress works. */
 #include "resilience/breaker/observer_internal.h"
 
 #include "base/injected_bug.h"

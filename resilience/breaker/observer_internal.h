@@ -96,7 +96,7 @@ struct observed {
     struct survey survey;       /* Service */
     uint32_t out_count;         /* Service: endpoints that are out, this turn */
 
-    /* What follows for this node alone. */
+    /* This node's local decisions. */
     struct local_eject local_eject;
     bool is_shut;     /* the local ejection blocks requests; else it only votes */
     bool is_diverted; /* the local ejection does not vote */
@@ -120,7 +120,7 @@ struct observed {
     struct probe probe;
     uint64_t barred, floor_ms;
     uint64_t back_ms; /* when a check passed after failed ones; 0 after any failure */
-    struct claim claims[OBSERVER_CLAIMS]; /* the newest at the number of them, modulo */
+    struct claim claims[OBSERVER_CLAIMS]; /* a ring, indexed by claim_count */
     unsigned claim_count;
     uint64_t claim_ms, epoch_done;
     struct {
@@ -138,7 +138,7 @@ struct observed {
         uint64_t seen_epoch; /* in the record */
         uint64_t waiting_ms; /* since when this node wants it and no node holds it; or 0 */
         uint64_t repeat_ms;  /* when a release is sent again; 0: not planned yet */
-        uint64_t quiet_ms;   /* no doubt before this */
+        uint64_t quiet_ms;   /* the series is not put in doubt before this */
         bool has_failed_trial;
     } lease;
     bool is_look_due;          /* the leader asked while a probe was in flight */
@@ -163,7 +163,7 @@ struct observer {
     struct rng rng;
     struct table keys; /* by name */
     struct list_link services, endpoints, telling;
-    struct list_link paths; /* the one below, or nothing */
+    struct list_link paths; /* holds `path`, or is empty */
     struct observed *path;  /* the egress key (observer_egress.c); or NULL */
     enum egress_probe_set egress_probe_set; /* while it is out */
     uint32_t served;               /* successful requests in this turn, for any Service */
@@ -173,8 +173,8 @@ struct observer {
     uint64_t numbers; /* of probes and claims */
     uint64_t leader, term, lost_ms;
     bool is_alone;
-    uint32_t batch_ms;  /* between two batches */
-    uint64_t tokens_ms; /* batches that may go at once, as time that has passed */
+    uint32_t batch_ms;                 /* between two batches */
+    uint64_t tokens_ms;                /* token bucket for batches, as a timestamp */
     uint32_t open_count, open_counted; /* keys with an open record: last turn, this turn */
     uint32_t route_count;              /* keys of routes */
     struct observer_counters counters;
@@ -196,15 +196,15 @@ static inline enum breaker_state observed_state(const struct observed *observed)
 {
     return observed->record == NULL ? BREAKER_CLOSED : observed->record->state;
 }
-/* Finds or makes; NULL: it is not configured, or no memory. */
+/* Finds or creates the key. NULL: it is not configured, or out of memory. */
 struct observed *observed_get(struct observer *observer, struct slice name);
 struct observed *observed_find(const struct observer *observer, struct slice name);
 void observed_drop(struct observer *observer, struct observed *observed);
 /* Clears the request outcomes, so that counting starts again. */
 void observed_reset_outcomes(struct observed *observed);
-/* Whether its requests are blocked or throttled. */
+/* Whether its breaker blocks requests, except for probes. A ramp does not count. */
 bool observed_is_out(const struct observed *observed);
-/* Out, or avoided by this node on its own account. */
+/* Whether it is out, or this node has ejected it locally. */
 bool observed_is_kept_away(const struct observed *observed, uint64_t now_ms);
 bool observed_is_drained(const struct observed *observed);
 /* Whether its checks fail. */

@@ -1,9 +1,9 @@
-/* Enters the outcomes of requests and checks in the windows of endpoints, routes and
- * Services. The next turn evaluates them (observer_eval.c). */
+/* Records the outcomes of requests in the windows of endpoints, routes and Services. The
+ * next turn evaluates them (observer_eval.c). */
 #include "resilience/breaker/observer_internal.h"
 
-/* So many routes of a Service get a key just for succeeding, so that this node can vote for
- * them. Further ones get a key with their first failure. */
+/* This many routes of a Service get a key on success alone, so that this node can vote that
+ * they are healthy. Further ones get a key with their first failure. */
 #define ROUTES_TRACKED 16
 
 static void enter(struct observed *observed, const struct observer_outcomes *news,

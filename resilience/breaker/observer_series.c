@@ -1,26 +1,26 @@
 /* Runs a series of probes (resilience/breaker/probe_series.h) for each key that gets no
- * traffic, under the region's lease or on this node's own account.
+ * traffic, under the region's lease or after a local decision.
  *
- * A holder begins only a probe that ends before its lease does, by a clock that goes on
- * while the machine sleeps. So leased probes of one key never overlap. A node probes
- * without the lease if the holder is silent or no lease can be had, and in the two cases
- * that await_lease() names. */
+ * A holder begins only a probe that ends before its lease does, by a clock that keeps
+ * running during suspend. So leased probes of one key never overlap. A node probes without
+ * the lease if the holder is silent or no lease is granted in time. It also does while it
+ * is in doubt (series.is_in_doubt), and in the case of tries_connections(). */
 #include "resilience/breaker/observer_internal.h"
 
 #define LEASE_MIN_MS     5000
 #define LEASE_MAX_MS     60000
-#define LEASE_PER_KEY_MS 100 /* two acts a lease: at most 20 a second, up to 600 keys */
+#define LEASE_PER_KEY_MS 100 /* 2 actions per lease: 20 a second, up to 600 keys */
 #define MANY_KEYS        200
 
-#define HANDOVER_MS       200 /* the last holder claims so much later than the others */
+#define HANDOVER_MS       200 /* the last holder claims this much later than the others */
 #define EARLY_CLAIM_MS    1000
 #define CLAIM_SPREAD_MS   60
 #define SECOND_CHOICE_MS  500  /* a node without requests or regular checks claims later */
-#define NO_LEASE_MS       1500 /* after waiting so long for a lease, a node probes without */
-#define QUIET_MS          1000 /* without requests for so long, a node is in doubt */
+#define NO_LEASE_MS       1500 /* after this wait, a node probes without a lease */
+#define QUIET_MS          1000 /* without requests for this long, a node is in doubt */
 #define ENDPOINT_QUIET_MS 10000
 #define FIRST_TRIAL_MS    250  /* after a local ejection has begun */
-#define BACK_MS           1500 /* a passed check outweighs a late verdict for so long */
+#define BACK_MS           1500 /* a passed check outweighs a late verdict for this long */
 
 /* Why the key gets no traffic. */
 enum source { SOURCE_NONE, SOURCE_RECORD, SOURCE_ALONE, SOURCE_LOCAL_EJECT };
@@ -52,7 +52,8 @@ bool observed_has_series(const struct observed *observed)
     return observed->config.has_series;
 }
 
-/* An endpoint refuses no request: the balancer passes it over. */
+/* The balancer skips an endpoint that is out instead of rejecting requests, so its
+ * Service's requests count. */
 static uint64_t last_request_ms(const struct observer *observer,
                                 const struct observed *observed)
 {
@@ -488,7 +489,7 @@ static void await_lease(struct observer *observer, struct observed *observed,
         run_series(observer, observed, PROBE_ALONE, context);
 }
 
-/* ---- on this node's own account ---- */
+/* ---- after a local decision ---- */
 
 static void turn_alone(struct observer *observer, struct observed *observed,
                        const struct series_context *context)

@@ -18,7 +18,7 @@
 #define SHORT_OFFER_MS    200
 #define PAUSE_FIRST_MS    250  /* after a failed trial; doubles */
 #define PAUSE_MAX_MS      1000 /* while requests are refused */
-#define SERVICE_TRIAL_MS  2000 /* a hung trial delays the next one no longer */
+#define SERVICE_TRIAL_MS  2000 /* the most that a hung trial delays the next one */
 #define ENDPOINT_TRIAL_MS 10000
 
 static bool has_check(const struct series_context *context)

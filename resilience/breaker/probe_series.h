@@ -13,7 +13,7 @@
 #include "resilience/breaker/breaker.h"
 #include "resilience/breaker/observer.h"
 
-#define SERIES_IDLE_MS  4000 /* without a trial for so long, the upstream counts as idle */
+#define SERIES_IDLE_MS  4000 /* this long without a trial, the upstream is idle */
 #define SERIES_OFFER_MS 1000 /* the longest that a trial is offered to requests */
 
 /* What a series depends on. */
@@ -30,11 +30,11 @@ struct series { /* all zero: none has begun */
     enum breaker_cause cause;
     uint32_t successes;                    /* in a row */
     uint32_t failed_checks, failed_trials; /* in a row */
-    uint64_t check_ms, trial_ms;           /* the next one not before */
-    uint64_t active_ms;                    /* SERIES_IDLE_MS count from here */
-    uint64_t failing_ms;   /* since when this node knows of no successful trial */
-    bool is_check_due;     /* before the next trial */
-    bool has_passed_check; /* the last one */
+    uint64_t check_ms, trial_ms; /* the earliest time of the next check and trial */
+    uint64_t active_ms;          /* SERIES_IDLE_MS count from here */
+    uint64_t failing_ms;         /* since when this node knows of no successful trial */
+    bool is_check_due;           /* before the next trial */
+    bool has_passed_check;       /* the last check passed */
     bool has_passed;
     bool has_served;    /* it passed by series_takes_any_success() */
     bool has_abandoned; /* a trial took too long, and may still succeed */
@@ -46,11 +46,11 @@ struct series { /* all zero: none has begun */
 struct series_probe {
     bool is_trial;       /* else a check */
     uint32_t offer_ms;   /* trial: how long a request may take it */
-    uint32_t timeout_ms; /* after that */
+    uint32_t timeout_ms; /* the probe's timeout once it has started */
     uint32_t connect_ms; /* check: a shorter timeout for the connection; 0: none */
 };
 
-/* `trial_ms`: the first trial request not before. */
+/* `trial_ms`: the earliest time of the first trial request. */
 void series_begin(struct series *series, enum breaker_cause cause, uint64_t trial_ms,
                   const struct series_context *context);
 /* Takes over what another node's series has found. */

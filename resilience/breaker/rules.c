@@ -1,5 +1,5 @@
-/* One list of the numbers serves packing, reading and comparing: a number that is added
- * to it is in all three. Its order is that of the log, so new ones go to the end.
+/* One list of fields drives packing, unpacking and comparison. Its order is part of the
+ * stored format, so add new fields at the end.
  *
  * The numbers after the first BASIC_NUMBERS are packed only if one of them is not 0, so the
  * rules of an older format keep their bytes. */

@@ -10,7 +10,7 @@
 #include "model/kinds/kind_cluster.h"
 #include "model/kinds/kind_service.h"
 
-#define RULES_STEPS_MAX     16 /* of a ramp; more are cut, the last one stays */
+#define RULES_STEPS_MAX     16 /* of a ramp; a longer one is cut, but keeps its last step */
 #define RULES_SERIES_FORMAT 7  /* the stored format that has probe series */
 #define RULES_ROUTE_FORMAT  7  /* the stored format that has breakers of routes */
 
@@ -23,13 +23,13 @@ struct trip_rules {
 
 struct breaker_rules {
     uint64_t revision; /* of the configuration they are from */
-    bool is_enabled;   /* false: only operators move it */
+    bool is_enabled;   /* false: only operators change its state */
     bool is_shared;    /* false: each node decides alone (breaker.scope: node) */
     uint32_t window_ms, min_requests, consecutive;
     uint32_t ratio; /* shares are in 1/10,000, as in model/formats/types.h */
     uint32_t open_base_ms, open_max_ms;
     uint32_t jitter;
-    uint32_t decay_ms;         /* with successes, for each doubling to be forgotten */
+    uint32_t decay_ms;         /* time with successes that undoes one doubling */
     uint32_t probes;           /* successes in a row */
     uint32_t probe_timeout_ms; /* of a check; a real request has its own */
     uint32_t step_count, steps[RULES_STEPS_MAX]; /* share of requests let through */

@@ -11,7 +11,7 @@
 #define REFUSE_AFTER_MS   1000 /* failed requests must last this long to open a breaker */
 #define DIVERT_AFTER_MS   500  /* the same to divert, and for flaky connections */
 #define CONNECT_AFTER_MS  400  /* the same if connections fail after steady successes */
-#define ROUTE_RECENT_MS   2000 /* a route that succeeded since then prevents diverting */
+#define ROUTE_RECENT_MS   2000 /* a route success this recent prevents diverting */
 #define FLAKY_RUN_FACTOR  3    /* times minRequests */
 #define SIBLING_SUCCESSES 3    /* in a row, if the sibling has had no failure */
 #define SIBLING_FLAWLESS  50   /* successes without any failure in the window */
@@ -179,7 +179,7 @@ static void survey_route(struct survey *survey, const struct observed *route,
     }
 }
 
-/* Made at most once a turn, because a Service may have thousands of endpoints. */
+/* Cached within a turn, because a Service may have thousands of endpoints. */
 static const struct survey *survey_of(const struct observer *observer,
                                       struct observed *service, uint64_t now_ms)
 {
@@ -199,7 +199,7 @@ static const struct survey *survey_of(const struct observer *observer,
     return survey;
 }
 
-/* Whether `count` endpoints are all that could get requests. */
+/* Whether `count` covers every endpoint that could get requests. */
 static bool are_all(uint32_t count, const struct survey *survey,
                     const struct observed *observed)
 {
@@ -315,8 +315,8 @@ static bool should_try_standby(const struct observed *endpoint,
            do_all_in_use_fail(endpoint->service, survey, now_ms);
 }
 
-/* A short run is no coincidence if it is the only failure among many requests. More of it
- * would also come slowly, because the balancer already passes the endpoint over. */
+/* A short run is no coincidence if it is the only failure among many requests. A longer run
+ * would also take long to form, because the balancer already avoids the endpoint. */
 static bool is_lone_run(const struct observed *endpoint, const struct window_sum *sum,
                         const struct survey *survey, uint64_t now_ms)
 {

@@ -14,7 +14,7 @@
 #define VERDICT_KEY_MAX 420 /* bytes */
 
 enum vote {
-    VOTE_IDLE, /* no request in the last 10 s */
+    VOTE_IDLE, /* no request within rules.evidence_ms, or the breaker is open */
     VOTE_WELL, /* requests, and no trip rule is met */
     VOTE_BAD   /* a trip rule is met, or was and every trial since has failed */
 };
@@ -33,7 +33,7 @@ struct node_vote {
                        vote, the last failed request, trial or check */
     uint32_t requests, failures,
         clients;     /* of the window; in a ramp: since its step began */
-    uint32_t decays; /* times decay_ms with a success in it since the breaker closed;
+    uint32_t decays; /* periods of decay_ms with a success since the breaker closed;
                         UINT32_MAX where decay_ms is 0 */
     /* A bad vote whose last failure was a connection failure. From stored format 7 on. */
     bool is_unreachable;

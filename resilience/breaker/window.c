@@ -176,7 +176,7 @@ struct crowd { /* of clients with failures */
     uint32_t lost;
 };
 
-/* The same rule once more, over what the windows have left. */
+/* Misra-Gries again, over the client counts that the windows have kept. */
 static void crowd_add(struct crowd *crowd, uint64_t client, uint32_t count)
 {
     struct window_client_total *slot = NULL;
@@ -234,9 +234,9 @@ static bool is_one_client(const struct window *const *windows, size_t count,
     return true;
 }
 
-/* Runs of failures at several endpoints are one when no success came to any of them since
- * they began. One that began before it counts for nothing: how much of it came later is not
- * known. */
+/* Adds up the runs of failures of several endpoints. Only runs that began after the last
+ * success of any of them count, because it is unknown how much of an earlier run came after
+ * that success. */
 static void add_runs(const struct window *const *windows, size_t count,
                      struct window_sum *sum)
 {

@@ -30,7 +30,7 @@ struct window_well {
     uint64_t client, at_ms;
 };
 
-struct window {      /* all zero: nothing came yet */
+struct window {      /* all zero: no outcomes yet */
     uint64_t newest; /* number of the newest part, which stands at newest % WINDOW_PARTS */
     uint32_t part_ms;
     uint32_t good[WINDOW_PARTS], bad[WINDOW_PARTS];
@@ -64,7 +64,7 @@ void window_unreachable(struct window *window, const struct breaker_rules *rules
                         uint32_t count, uint64_t client, uint64_t now_ms);
 uint32_t window_successes(const struct window *window, uint64_t now_ms);
 
-/* The window of an endpoint, or those of several of a Service as one. */
+/* The totals of one window, or of several windows of a Service's endpoints. */
 struct window_sum {
     uint32_t requests, failures;
     uint32_t unreachable; /* the connection failures among them */

@@ -29,7 +29,7 @@ struct bucket_change {
 };
 
 /* Moves the used tokens, at most the new burst, to another limit. Of the two ends of
- * `change`, the one that leaves the client more counts. */
+ * `change`, it uses the one that leaves the client more tokens. */
 void bucket_convert(struct bucket *bucket, uint64_t interval_ns, uint64_t burst,
                     struct bucket_change change);
 /* Adds `count` tokens that were used at `at_ns` or later. The bucket may go into debt, by

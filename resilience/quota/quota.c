@@ -276,7 +276,8 @@ static bool is_member(const struct quota_node *nodes, uint32_t count, uint64_t i
     return false;
 }
 
-/* A range for each region that has nodes; one without any keeps its place. */
+/* Adds a range for each region that has nodes. A region that loses its nodes keeps its
+ * range. */
 static bool add_ranges(struct quota_record *next, const struct quota_node *nodes,
                        uint32_t count)
 {
@@ -374,7 +375,7 @@ static bool fit_seats(const struct quota_record *record, struct quota_record *ne
         const struct quota_member *seat = quota_member_of(record, nodes[i].id);
         struct quota_member *to = &next->seats[i];
         *to = seat != NULL ? *seat : (struct quota_member){.node = nodes[i].id};
-        if (to->region != nodes[i].region) /* none of this region's is its own yet */
+        if (to->region != nodes[i].region) /* it has no floor in its new region yet */
             to->regional = exactly(0);
         to->region = nodes[i].region;
         to->share = nodes[i].share;
@@ -418,7 +419,7 @@ uint32_t quota_first_part(const struct quota_node *nodes, uint32_t count, uint64
         if (nodes[i].id == id)
             own = &nodes[i];
     }
-    if (own == NULL || (own->is_late && count > 1)) /* alone, no record will come */
+    if (own == NULL || (own->is_late && count > 1)) /* a single node never gets a record */
         return 0;
     for (uint32_t i = 0; i < count; i++)
         sharers += &nodes[i] != own && !nodes[i].is_late &&

@@ -100,7 +100,7 @@ static inline uint32_t quota_floor_for(uint32_t floor, uint64_t burst, bool is_s
 
 struct quota_node {
     uint64_t id, region;
-    uint32_t share; /* as of a seat */
+    uint32_t share; /* see struct quota_member */
     bool is_late;   /* it joined after the limits were configured */
 };
 /* The part of a cluster or region limit that a node uses before there is a record. It is an
@@ -122,7 +122,7 @@ struct quota_lead {
     uint64_t moving; /* ranges that a proposal takes away from their owners */
 };
 
-/* Once the barrier of its term is applied. */
+/* Call once the new leader has applied all entries of earlier terms. */
 void quota_lead_begin(struct quota_lead *lead, uint64_t now_ms);
 /* Records a node's request. Call it before confirming the leadership. */
 void quota_lead_heard(struct quota_lead *lead, uint64_t node, uint64_t version,

@@ -13,7 +13,7 @@
 #define DEMAND_MS        2000 /* a node's demand expires after this */
 #define LEASE_REQUEST_MS 400
 
-/* All nodes, including those without a seat. */
+/* All nodes, including those that the record does not list. */
 #define EVERYBODY ((struct quota_group){UINT32_MAX, QUOTA_WHOLE})
 
 struct pool {
@@ -27,7 +27,7 @@ struct part {
     uint64_t issued_ms; /* of the last grant; also its identifier */
     uint64_t acked_ms;  /* grant of that time was acknowledged; 0: none */
     uint64_t demand, demand_ms;
-    struct pool pool; /* of its circle, where it is the first of that */
+    struct pool pool; /* its group's, if this is the group's first part */
 };
 struct entry {
     struct list_link link; /* ordered by last request */
@@ -43,20 +43,20 @@ struct hold {
     uint64_t epoch, nonce;
     uint64_t open_ms;    /* it may grant from then on; 0: ownership is not confirmed yet */
     uint64_t until_ms;   /* of the lease */
-    uint64_t version;    /* of the record that made it its own */
+    uint64_t version;    /* of the record that gave this node the range */
     uint64_t checkpoint; /* see struct quota_tenure */
     bool is_first;       /* there was no earlier owner */
 };
 struct quota_owner {
     struct quota_record record;
     struct quota_times times;
-    struct quota_group circles[QUOTA_NODES]; /* by seat */
-    uint32_t least_parts;                    /* of a circle that has any */
+    struct quota_group circles[QUOTA_NODES]; /* by index in record.seats */
+    uint32_t least_parts;                    /* the smallest share above 0 of any group */
     struct hold holds[QUOTA_RANGES];
     struct table entries; /* owned; keys are the entries' own */
     struct list_link lined;
     uint32_t most;
-    bool saw_none; /* record, while it ran */
+    bool saw_none; /* the previous record was the empty one */
     uint64_t seed, rejected;
     uint64_t alone_ms; /* until then, nodes may count keys without an entry alone */
 };
@@ -240,7 +240,7 @@ static bool is_within(const struct quota_owner *owner, struct quota_group circle
     return seat != NULL && (circle.seats >> (seat - owner->record.seats) & 1) != 0;
 }
 
-/* What a circle's nodes leave of its parts, were `besides` not in use. */
+/* The parts of a group that its nodes do not use, counting `besides` as unused. */
 static uint64_t left_by(struct quota_owner *owner, struct entry *entry,
                         struct quota_group circle, uint64_t besides, uint64_t now_ms)
 {
@@ -336,7 +336,7 @@ static struct entry *entry_new(struct quota_owner *owner, const struct quota_ask
         return NULL;
     }
     list_append(&owner->lined, &entry->link);
-    /* Nothing was granted since this owner may grant, or it would be here. */
+    /* Nothing is outstanding for the key, or it would have an entry. */
     entry->empty_ms =
         least(hold->open_ms > owner->alone_ms ? hold->open_ms : owner->alone_ms, now_ms);
     entry->pool = (struct pool){.at_ms = entry->empty_ms, .free = QUOTA_WHOLE};

@@ -4,8 +4,9 @@
  *
  * Everything is counted in parts of the limit, not in requests, so the grants never exceed
  * the whole, whichever limit each node is using. Ungranted parts fill a pool, and each
- * grant takes its share of the pool, so a client that was idle gets its burst. Unused or
- * lost grants are never returned.
+ * grant takes its share of the pool, so a client that was idle gets its burst. A node
+ * returns its unused tokens when it ends a grant. Those of a lost or expired grant are
+ * never returned.
  *
  * If regions have fixed shares, each group (struct quota_group) is also limited to its own
  * parts and pool. That only reduces grants, so shares may change at any time.
@@ -28,15 +29,15 @@ struct quota_ask {
     uint64_t burst;           /* requests */
     uint64_t span_us;         /* in which the limit lets a whole burst through */
     uint64_t demand;          /* parts; may be more than the whole */
-    uint64_t nonce, acked_ms; /* of the last grant that came; 0: none lately */
+    uint64_t nonce, acked_ms; /* of the last grant received; 0: none recently */
     bool is_strict, is_over;  /* is_over: the node no longer uses its grant */
-    uint64_t back;            /* over: tokens that were left */
+    uint64_t back;            /* with is_over: the unused tokens */
 };
 struct quota_grant {
     uint64_t key;
     uint64_t nonce, at_ms; /* to be acknowledged */
     uint32_t parts;
-    uint64_t tokens; /* parts x us of the limit, once */
+    uint64_t tokens; /* parts times microseconds; granted once */
 };
 /* A node with low demand whose floor other nodes need. */
 struct quota_lease_request {

@@ -21,7 +21,7 @@ struct token_ask {
     uint64_t level_ns; /* usage that the node knows of, in its part of the limit */
     uint64_t cost;     /* of one request */
     uint64_t needed;   /* tokens that requests are waiting for */
-    uint64_t spare;    /* further tokens that it would like */
+    uint64_t spare;    /* further tokens that the node wants as spares */
     /* The node's last grant (0: none), the tokens of it that the node still holds, and
      * those that it returns. The others were used, the last one `used_age_ns` ago. */
     uint64_t serial, kept, returned, used_age_ns;

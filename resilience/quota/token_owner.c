@@ -10,7 +10,7 @@
 #include <stdlib.h>
 
 #define LEASES_MAX    128u         /* of one key */
-#define TIDY_KEYS     4u           /* looked at with each call */
+#define TIDY_KEYS     4u           /* examined by each token_owner_tidy */
 #define AHEAD_NS      NS_IN_SECOND /* a reservation covers requests for at least this long */
 #define AHEAD_PART    200u /* at most this part of the burst is reserved, or spare, ahead */
 #define KNOWN_IDLE_NS (2 * NS_IN_SECOND)
@@ -26,7 +26,7 @@ struct entry {
     uint64_t key, tenure;
     struct bucket bucket; /* without the leased tokens */
     uint64_t asked_ns, lease_ns;
-    uint64_t refilled_ns;               /* when the bucket has made up for starting empty */
+    uint64_t refilled_ns;               /* when a bucket that started empty is full */
     uint64_t reserved_ns, committed_ns; /* due times: queued for the log, and in it */
     uint64_t reserved_at_ns, ahead;
     struct lease *leases; /* owned */
@@ -290,8 +290,9 @@ static void take_known_usage(struct entry *entry, const struct token_ask *ask,
 
 /* ---- reservations ---- */
 
-/* Whether the log covers `tokens` more than the entry has leased. Reserves more before that
- * ends; a busy key reserves further ahead, so that few requests wait for the log. */
+/* Whether the committed reservation covers `tokens` more than the entry has leased. It
+ * reserves more before the reservation runs out. A busy key reserves further ahead, so that
+ * few requests wait for the log. */
 static bool is_reserved(struct token_owner *owner, struct entry *entry, uint64_t tokens,
                         uint64_t now_ns)
 {

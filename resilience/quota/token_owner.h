@@ -30,7 +30,7 @@ struct token_owner_hooks {
     void *owner;
 };
 
-/* One unbroken time in which this node owns a key. */
+/* One uninterrupted period in which this node owns a key. */
 struct token_tenure {
     uint64_t id;
     uint64_t

@@ -18,7 +18,7 @@ enum usage_type {
 
 struct usage_item {
     uint64_t key;
-    uint64_t domain;             /* names the nodes that count it together; 0: all */
+    uint64_t domain;             /* ID of the set of nodes that count it together; 0: all */
     uint64_t interval_ns, burst; /* as in struct bucket, also for a calendar period */
     uint64_t amount;             /* tokens; of a reservation: the bucket's level in ns */
     uint64_t at_ns;              /* no later than the first of its requests */

@@ -3,7 +3,8 @@
 
 #define ROW_FIELDS  8u
 #define TIME_MAX_NS (UINT64_MAX / 2)
-/* A reservation's tokens may be used this much later: Cluster.quotas.grant at its most. */
+/* A reservation's tokens may be used this much later: the largest Cluster.quotas.grant,
+ * plus 5 %. */
 #define RESERVATION_GRACE_MS 630000u
 
 void usage_page_pack(struct buffer *out, const struct usage_page *page)
@@ -129,7 +130,7 @@ bool usage_page_add(struct usage_page *page, const struct usage_item *item, uint
     struct usage_row added = {.key = item->key, .domain = item->domain, .type = item->type};
 
     if (wall_ms > TIME_MAX_NS / NS_IN_MS / 2)
-        return true; /* no clock shows this */
+        return true; /* the time is out of range */
     for (uint32_t i = 0; i < page->count; i++) {
         struct usage_row *row = &page->rows[i];
         if (row->key == item->key && row->domain == item->domain &&

@@ -30,8 +30,8 @@ void usage_page_pack(struct buffer *out, const struct usage_page *page);
 bool usage_page_unpack(struct slice bytes, struct usage_page *ret_page);
 /* Removes full buckets and past periods. Returns whether it removed any. */
 bool usage_page_expire(struct usage_page *page, uint64_t wall_ms);
-/* `item->at_ns` is wall time. False: the page was full, and its least row or the item was
- * dropped. */
+/* `item->at_ns` is wall time. False: the page was full, and either its least important row
+ * or the item was dropped. */
 bool usage_page_add(struct usage_page *page, const struct usage_item *item, uint32_t nodes,
                     uint64_t wall_ms);
 /* The row's bucket on the reader's clock. A wall clock that is behind the writer's adds no

@@ -13,7 +13,7 @@
 #define WHIM 0.2
 /* Steps at an ordinary rate; the first may be a flood that just began. */
 #define REGULAR_STEPS       2u
-#define NEWCOMERS           4u     /* fewer that rise together are no crowd */
+#define NEWCOMERS           4u     /* the fewest new clients that make a shared rise */
 #define SPREAD_TO_DEVIATION 1.2533 /* of a mean absolute deviation, where it is normal */
 
 struct look {
@@ -70,7 +70,8 @@ static double clip(double value, double most)
     return value > most ? most : value < -most ? -most : value;
 }
 
-/* At first each step counts as much as those before it together. */
+/* During the warm-up the baseline is the plain mean of all steps, and then a moving
+ * average. */
 static void learn(struct anomaly_usual *usual, double away, double deviation,
                   uint32_t warm_up)
 {

@@ -47,7 +47,7 @@ struct drill_timeline { /* by rising time */
     uint32_t count;
     struct drill_sample samples[DRILL_SAMPLES_MAX];
 };
-/* What does not fit is added to the last one. */
+/* If the timeline is full, the sample is merged into the last one. */
 void drill_timeline_add(struct drill_timeline *timeline, const struct drill_sample *sample);
 /* Computes the time from `since_ms` until 99 % of requests succeed lastingly. Returns false
  * if that has not held for DRILL_HELD_MS yet, or there were no requests. */

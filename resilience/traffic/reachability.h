@@ -30,7 +30,7 @@ struct reachability { /* all 0 at first */
     uint32_t count;
     struct reachability_item {
         char name[REGION_NAME_SIZE];
-        uint64_t absent_ms, failing_ms, clean_ms; /* since; 0: it is not so */
+        uint64_t absent_ms, failing_ms, clean_ms; /* start times; 0: not in that state */
         uint32_t out,
             out_before; /* Services out: now, and the minimum since its recovery began */
         uint32_t open_before; /* likewise */
@@ -39,7 +39,7 @@ struct reachability { /* all 0 at first */
 
 /* Call when this node becomes the leader. */
 void reachability_lead(struct reachability *reachability);
-/* Once a second or so; `now_ms` is above 0, of the monotonic clock. Regions that are not
+/* Call it about once a second. `now_ms` is monotonic and above 0. Regions that are not
  * named are forgotten. */
 void reachability_look(struct reachability *reachability,
                        const struct reachability_site *sites, uint32_t site_count,

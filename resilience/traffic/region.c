@@ -204,7 +204,7 @@ static bool leave(struct regions *regions, const struct region_rules *rules,
         enum region_phase phase = regions_phase(regions, observation->name);
         if (phase == REGION_DRAINING &&
             (now_ms >= region->until_ms || is_accused(rules, observation))) {
-            /* Without the region's help: it may be gone. */
+            /* This needs no confirmation from the region, which may be down. */
             enter(regions, observation->name, REGION_EVACUATED, region->cause, now_ms);
         } else if (phase == REGION_RECOVERING && !observation->is_well) {
             send_away(regions, rules, observation, now_ms);

@@ -27,7 +27,7 @@ enum region_phase { REGION_ACTIVE, REGION_DRAINING, REGION_EVACUATED, REGION_REC
 enum region_cause {
     REGION_CAUSE_NONE,  /* always was ACTIVE */
     REGION_ABSENT,      /* no node could reach it */
-    REGION_FAILING,     /* its own nodes vote it so */
+    REGION_FAILING,     /* its own nodes vote that it is failing */
     REGION_BY_OPERATOR, /* and only an operator, or a rescue, brings it back */
     REGION_BY_DRILL,    /* the end of the drill brings it back */
     REGION_CLEAN,       /* healthy for long enough */
@@ -94,7 +94,7 @@ struct region_order {
     bool is_forced;   /* evacuation: ignore the capacity of the others, but keep the last
                          region. RESTORE: at once, whatever its health */
     bool is_drill;
-    bool counts_the_unwell; /* as receivers: how entries before stored format 5 are read */
+    bool counts_the_unwell; /* before stored format 5: unhealthy regions add capacity */
 };
 /* Applies an operator's order. On GW_NOT_FOUND or GW_CONFLICT nothing changes and `err`
  * gives the reason. Repeating an order returns GW_OK. */

@@ -1,5 +1,5 @@
-/* Regions as records and as entries: arrays of numbers and names, whose order is part of
- * the format. What is unpacked has passed the checks that regions_decide relies on. */
+/* Encodes region records and log entries as arrays of numbers and names, whose order is
+ * part of the stored format. Unpacking makes the checks that regions_decide relies on. */
 #include "base/unpack.h"
 #include "resilience/traffic/region.h"
 

@@ -7,7 +7,7 @@
 
 #define EAGER_MS         60   /* while requests are rejected */
 #define QUIET_MS         300  /* without a request, the grant is returned */
-#define CALM_MS          3000 /* likewise, where floors have to be lent again first */
+#define CALM_MS          3000 /* the same for a key that has a floor */
 #define LEASE_REQUEST_MS 1500 /* a floor stays lent after an owner last asked */
 
 struct want {

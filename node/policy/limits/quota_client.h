@@ -1,9 +1,9 @@
 /* Requests grants from owners for the keys of quota_table.h that need one.
  *
- * A grant is requested when a key's floor runs short, then twice a second, and at once when
- * requests are rejected. It is returned with its unused tokens when the key becomes idle.
- * So clients far below their limit cost no messages. One thread; it owns everything except
- * the table. */
+ * A grant is requested when a key's floor runs short, then every 0.4 s by default, and
+ * sooner when requests are rejected. It is returned with its unused tokens when the key
+ * becomes idle. So clients far below their limit cost no messages. One thread; it owns
+ * everything except the table. */
 #ifndef GW_NODE_POLICY_LIMITS_QUOTA_CLIENT_H
 #define GW_NODE_POLICY_LIMITS_QUOTA_CLIENT_H
 
@@ -25,8 +25,8 @@ uint32_t quota_client_take(struct quota_client *client, uint64_t now_ms,
 /* Handles the response to the grant request sent at `asked_ms`. */
 void quota_client_granted(struct quota_client *client, const struct quota_grant *grant,
                           uint64_t asked_ms, uint64_t now_ms);
-/* An owner needs this node's floor. The node then requests nothing and reports no
- * demand. */
+/* An owner needs this node's floor. The node then requests grants for the key even without
+ * demand, which lets the owner lend the floor to other nodes. */
 void quota_client_lend_floor(struct quota_client *client, const struct quota_ask *ask,
                              uint64_t now_ms);
 /* There is no owner to ask: empties the queue of keys. */

@@ -129,7 +129,7 @@ static void enqueue(struct quota_table *table, struct quota_place *place, uint64
     if (first == 0) {
         const uint64_t one = 1;
         ssize_t written = write(table->wakeup, &one, sizeof one);
-        (void)written; /* it fails only where it is readable already */
+        (void)written; /* fails only if the eventfd is already readable */
     }
 }
 

@@ -10,9 +10,9 @@
  * Any thread may check and take, without locks; one thread grants (quota_client.h). There
  * are 2^18 slots of one cache line each, and only touched pages use memory. A slot that is
  * equivalent to an unused one is free. When all four slots of a set are in use, the one
- * closest to being free is evicted. If it holds a grant, the new key is rejected instead.
- * Both cases are counted. Time is CLOCK_BOOTTIME, so a grant also expires while the machine
- * is suspended. */
+ * closest to being free is evicted, unless it has or awaits a grant. If all four do, the
+ * new key is rejected. Both cases are counted. Time is CLOCK_BOOTTIME, so a grant also
+ * expires while the machine is suspended. */
 #ifndef GW_NODE_POLICY_LIMITS_QUOTA_TABLE_H
 #define GW_NODE_POLICY_LIMITS_QUOTA_TABLE_H
 
@@ -25,7 +25,7 @@
 struct quota_place {
     _Atomic uint64_t key; /* 0: none */
     _Atomic uint64_t due_ns;
-    _Atomic uint64_t grant;    /* parts, and until when: quota_table.c */
+    _Atomic uint64_t grant;    /* parts and expiry, packed: see quota_table.c */
     _Atomic uint64_t floor_ms; /* from then on the floor may be used */
     _Atomic uint64_t wanted;   /* the total cost requested so far */
     _Atomic uint64_t span_ns;  /* of the limit, as it was last used */
@@ -75,7 +75,7 @@ uint32_t quota_table_usable(const struct quota_table *table, const struct quota_
 uint32_t quota_table_next(struct quota_table *table);
 /* Finds or creates the slot of a key; UINT32_MAX: the set is full. */
 uint32_t quota_table_place(struct quota_table *table, uint64_t key, uint64_t now_ns);
-/* Tokens are parts x us of the limit. */
+/* `tokens` is in parts of the limit times microseconds. */
 void quota_table_grant(struct quota_table *table, uint32_t place, uint32_t parts,
                        uint64_t tokens, uint64_t until_ms, uint64_t now_ns);
 /* Ends the grant, and returns the unused tokens. */

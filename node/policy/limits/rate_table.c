@@ -23,7 +23,7 @@ static uint64_t stored(uint64_t key)
     return key == 0 ? 1 : key;
 }
 
-/* The top bits choose the set, all of them are compared. */
+/* The top bits of the key choose the set. The whole key is compared. */
 static struct rate_set *set_of(const struct rate_table *table, uint64_t key)
 {
     return &table->sets[key >> 46];

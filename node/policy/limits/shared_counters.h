@@ -19,7 +19,7 @@ struct shared_counters {
     struct usage_table usage;       /* of rate limits and calendar quotas */
     struct token_stock tokens;      /* of strict limits */
     struct quota_table quotas;      /* the same before stored format 7 */
-    _Atomic unsigned quota_waiting; /* requests that wait for a grant of those */
+    _Atomic unsigned quota_waiting; /* requests that wait for a grant in `quotas` */
     struct in_flight_table in_flight;
     struct in_flight_table addresses; /* open connections by client address and Listener */
     struct limit_hits limit_hits;

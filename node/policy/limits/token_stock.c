@@ -10,11 +10,11 @@
 #define WAYS     8u
 #define KEY_BUSY 1u /* while a slot is reassigned */
 
-#define POLL_NS    (10 * NS_IN_MS)  /* between requests while a response is pending */
+#define POLL_NS    (10 * NS_IN_MS)  /* between requests to an owner after TOKEN_PENDING */
 #define TOP_UP_NS  (20 * NS_IN_MS)  /* between requests for spare tokens */
 #define IDLE_NS    (100 * NS_IN_MS) /* without a request: spare tokens are returned */
-#define DEMAND_NS  (200 * NS_IN_MS) /* spare tokens are for about this long */
-#define BUSY_COUNT 4u               /* requests in that time, for a key to keep any */
+#define DEMAND_NS  (200 * NS_IN_MS) /* spare tokens cover about this much time */
+#define BUSY_COUNT 4u /* requests in that time, for a key to keep spare tokens */
 /* Requests are refused without asking again for at most this long. */
 #define EXHAUSTED_NS   NS_IN_SECOND
 #define UNAVAILABLE_NS (100 * NS_IN_MS)
@@ -29,7 +29,7 @@ struct token_slot {
     _Atomic uint32_t next;     /* of the arrivals */
     _Atomic bool is_exhausted; /* the last refusal came from the owner's bucket */
 
-    /* The health thread's. */
+    /* Health thread only. */
     struct token_lease {
         uint64_t serial, tokens;
         uint64_t asked_ns, valid_ns, kept, asked_rule;
@@ -132,7 +132,7 @@ static void ring(struct token_stock *stock)
     if (GET(stock->has_rung) || atomic_exchange(&stock->has_rung, true))
         return;
     ssize_t written = write(stock->wakeup, &one, sizeof one);
-    (void)written; /* it fails only when it is readable already */
+    (void)written; /* fails only if the eventfd is already readable */
 }
 
 static void add_need(struct token_stock *stock, struct token_slot *slot, uint64_t cost)

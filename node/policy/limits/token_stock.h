@@ -29,14 +29,13 @@ struct token_stock {
     unsigned set_bits;
     int wakeup; /* borrowed eventfd: signalled when a request begins to wait */
     _Atomic uint8_t mode;
-    _Atomic uint32_t
-        arrivals;           /* slot + 1 of the first that the health thread has not seen */
-    _Atomic uint32_t round; /* counts how often the waiting requests were woken */
-    _Atomic bool has_rung;
+    _Atomic uint32_t arrivals;  /* 1 + the first slot that is new to the health thread */
+    _Atomic uint32_t round;     /* counts how often the waiting requests were woken */
+    _Atomic bool has_rung;      /* `wakeup` was signalled */
     _Atomic bool is_unattended; /* no health thread runs, so waiting is of no use */
     _Atomic bool is_cut_off;    /* the last request for tokens found no owner */
 
-    /* The health thread's. */
+    /* Health thread only. */
     uint32_t *active; /* owned: the slots in use */
     uint32_t active_count, position;
     uint64_t parts_revision, parts_end_ns; /* see token_stock_end_parts */
@@ -61,7 +60,8 @@ struct rate_decision token_stock_ask(struct token_stock *stock,
                                      const struct token_rule *rule, uint64_t key,
                                      uint64_t arrived_ns, uint64_t now_ns,
                                      bool *ret_should_wait);
-/* False: the tokens are gone since the request asked. Taken tokens cannot be given back. */
+/* False: the tokens were taken or expired since token_stock_ask. Taken tokens cannot be
+ * given back. */
 bool token_stock_take(struct token_stock *stock, uint64_t key, uint64_t cost,
                       uint64_t now_ns);
 

@@ -18,7 +18,7 @@
 #define PEER_REPORTS 128u  /* the most that may await a response */
 #define PEER_BYTES   (1u << 20)
 /* A checkpoint is dated when the leader proposes it. It is read as this much older, so that
- * its way to the leader and small clock skew add no usage. */
+ * the delay to the leader and small clock skew add no usage. */
 #define CHECKPOINT_SLACK_NS (5 * NS_IN_SECOND)
 #define DOMAIN_OF_REST      2u /* the regions without a quotaShare */
 

@@ -28,7 +28,7 @@ struct usage_member {
 struct usage_sync_options {
     struct usage_table *table; /* borrowed */
     uint64_t node;
-    uint64_t life;     /* random: tells this process from the node's earlier ones */
+    uint64_t life;     /* random; distinguishes this process from earlier ones */
     uint64_t sequence; /* above all that earlier processes used */
     /* Sends a report. True: usage_sync_answered follows, with or without a response. */
     bool (*send)(void *owner, uint64_t to, struct slice report);
@@ -46,7 +46,8 @@ void usage_sync_free(struct usage_sync *sync);
 /* The nodes that serve traffic, this one included; at most USAGE_NODES. */
 void usage_sync_members(struct usage_sync *sync, const struct usage_member *members,
                         uint32_t count);
-/* Names the nodes that count keys of `scope` together with this one. */
+/* The domain: an ID for the set of nodes that count keys of `scope` together with this
+ * one. */
 uint64_t usage_sync_domain(const struct usage_sync *sync, enum usage_scope scope);
 
 /* Sends what is due. While `is_shared`, an empty report goes to each peer once a second to

@@ -29,7 +29,7 @@ struct usage_slot { /* a cache line */
     _Atomic uint64_t state;
     _Atomic uint64_t intervals_ns[2];
     _Atomic uint64_t start_ns, touched_ns;
-    _Atomic uint64_t unreported_ns; /* since when */
+    _Atomic uint64_t unreported_ns; /* when the slot was queued */
     _Atomic uint32_t unreported, burst;
     _Atomic uint32_t next; /* in the queue */
     _Atomic uint16_t remote_tick;
@@ -163,7 +163,7 @@ static void reset(struct usage_slot *slot, bool is_calendar, uint64_t now_ns)
     SET(slot->flags, is_calendar ? FLAG_CALENDAR : 0);
 }
 
-/* The key's slot. NULL: none can be spared, and the key is not counted. */
+/* The key's slot. NULL: no slot can be evicted, and the key is not counted. */
 static struct usage_slot *claim(struct usage_table *table, uint64_t key, bool is_calendar,
                                 uint64_t now_ns)
 {
@@ -268,7 +268,7 @@ bool usage_table_apply_share(const struct usage_table *table, struct usage_rule 
 static void follow_rule(const struct usage_table *table, const struct usage_rule *rule,
                         struct bucket *bucket, struct usage_time time)
 {
-    if (rule->quota > 0) /* fails where a node whose clock is ahead began the next period */
+    if (rule->quota > 0) /* fails if a node with a fast clock began the next period */
         period_enter(bucket, rule->rate.interval_ns, rule->rate.burst, time.wall_ms);
     else
         convert(table, bucket, rule->rate.interval_ns, rule->rate.burst, time.now_ns);
@@ -293,7 +293,7 @@ struct bucket usage_table_get(const struct usage_table *table,
     if (slot != NULL)
         load(slot, &bucket);
     if (slot != NULL && key_of(table, slot) != stored(key))
-        bucket = (struct bucket){0}; /* evicted meanwhile: that was another client's */
+        bucket = (struct bucket){0}; /* the slot was reassigned meanwhile */
     follow_rule(table, rule, &bucket, time);
     return bucket;
 }
@@ -438,7 +438,7 @@ void usage_table_commit(struct usage_table *table, const struct usage_rule *rule
         is_urgent(rule, slot, unreported * nodes, now_ns) &&
         !atomic_exchange(&table->has_rung, true)) {
         ssize_t written = write(table->wakeup, &one, sizeof one);
-        (void)written; /* it fails only when it is readable already */
+        (void)written; /* fails only if the eventfd is already readable */
     }
 }
 

@@ -6,9 +6,9 @@
  * slot alone, and queue it for the health thread, which reports and checkpoints the usage
  * (usage_sync.h).
  *
- * The table has a fixed size, and memory comes with use. When all slots of a set are
- * needed, the bucket that will be full soonest is evicted and counted. A rate limit never
- * evicts a calendar quota.
+ * The table has a fixed size, and only touched pages use memory. When all slots of a set
+ * are needed, the bucket that will be full soonest is evicted and counted. A rate limit
+ * never evicts a calendar quota.
  *
  * Any thread, without locks. Threads that race for one slot at an eviction may lose a
  * request's usage. Times are those of usage_clock_ns(). */
@@ -50,7 +50,7 @@ struct usage_table {
     int wakeup; /* eventfd: signalled when usage should be reported at once */
 
     /* Set by the health thread. */
-    _Atomic uint32_t nodes;       /* that serve traffic */
+    _Atomic uint32_t nodes;       /* the number that serve traffic */
     _Atomic uint32_t share;       /* this node's part of cluster limits, in millionths */
     _Atomic uint32_t least_share; /* the smallest part above 0 that any region has */
     _Atomic uint64_t lag_ns;      /* how late reports arrive */
@@ -58,8 +58,8 @@ struct usage_table {
     unsigned change_count;
     bool has_saved; /* its usage was written to the file of usage_sync_save */
 
-    _Atomic uint32_t queue; /* slot + 1 of the first with unreported usage; 0: none */
-    _Atomic bool has_rung;
+    _Atomic uint32_t queue; /* 1 + the first slot with unreported usage; 0: none */
+    _Atomic bool has_rung;  /* `wakeup` was signalled */
     _Atomic uint64_t evicted;
 };
 
@@ -86,8 +86,9 @@ struct rate_decision usage_table_ask(const struct usage_table *table,
  * case, because another node admitted it. */
 bool usage_table_take(struct usage_table *table, const struct usage_rule *rule,
                       uint64_t key, uint64_t cost, bool is_granted, struct usage_time time);
-/* After usage_table_take, one of these two: the request was refused after all, or it was
- * admitted and other nodes are to know. */
+/* Call one of these after usage_table_take. usage_table_give undoes it if the request is
+ * rejected after all. usage_table_commit queues the usage of an admitted request for
+ * reports and checkpoints. */
 void usage_table_give(struct usage_table *table, const struct usage_rule *rule,
                       uint64_t key, uint64_t cost);
 void usage_table_commit(struct usage_table *table, const struct usage_rule *rule,
