@@ -63,6 +63,24 @@ check "a revision of two has one id, behind both" [ "$(grep -cE '^id: ' "$dir/wi
 curl_admin "$f" -N --max-time 1 -H "last-event-id: $last" "http://gw/v1/watch?since=$first" >"$dir/wire"
 check "Last-Event-ID goes before since" [ "$(grep -c '^data: ' "$dir/wire")" = 0 ]
 
+# The name filter applies to the history and to new changes. Watches of different names share no events.
+events_in() { sed -n 's/^data: //p' "$dir/$1" | jq -r '.action + " " + .name' | paste -sd,; }
+events_are() { [ "$(events_in "$1")" = "$2" ]; }
+named_pids=()
+for name in a b; do
+    curl -sN --max-time 30 --unix-socket "${data[$f]}/admin.sock" "http://gw/v1/watch?name=$name&since=$first" >"$dir/named_$name" &
+    named_pids+=($!)
+done
+check "a watch of a name replays only that name" wait_until 5 events_are named_a "created a,changed a,deleted a"
+check "a watch of another name replays its own" wait_until 5 events_are named_b "created b"
+{ route a /a; echo ---; route b /other; } | apply 1 >/dev/null
+check "a watch of a name gets only its new changes" wait_until 5 events_are named_a "created a,changed a,deleted a,created a"
+check "a watch of another name gets its own" wait_until 5 events_are named_b "created b,changed b"
+kill "${named_pids[@]}"
+wait "${named_pids[@]}" 2>/dev/null
+check "the watches of names are closed" wait_until 5 watched "$f" 0
+check "a name that is too long is 400" [ "$(status_of_watch 1 "?name=$(printf '%064d' 0)")" = 400 ]
+
 # What cannot be.
 check "a revision to come is 404" [ "$(status_of_watch 1 '?since=99999')" = 404 ]
 check "no number is 400" [ "$(status_of_watch 1 '?since=soon')" = 400 ]

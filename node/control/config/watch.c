@@ -1,9 +1,10 @@
-/* Watches with the same position and kind share a reference-counted block, so a change is
+/* Watches with the same position and filter share a reference-counted block, so a change is
  * read only once while all of them keep up. A client gets one piece at a time, and the next
  * when it has read that. */
 #include "node/control/config/watch.h"
 
 #include "base/log.h"
+#include "model/catalog/resource.h"
 #include "node/control/config/config_api_types.h"
 #include "node/control/config/history_emit.h"
 #include "node/control/config/watch_events.h"
@@ -13,13 +14,21 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #define PIECE_BYTES (64u << 10)
+
+/* A history filter that owns its name, because it outlives the request. */
+struct watch_filter {
+    enum kind kind; /* KIND_NONE: any */
+    char name[RESOURCE_NAME_MAX];
+    size_t name_size; /* 0: any name */
+};
 
 struct block { /* shared by watches; used only on the loop once it has been read */
     struct job job;
     struct control *control;
-    enum kind kind;
+    struct watch_filter filter;
     uint64_t since, until;
     struct buffer text;
     struct error err;
@@ -30,7 +39,7 @@ struct watch {
     struct list_link link;
     struct control *control;
     struct http_server_request *call;
-    enum kind kind;
+    struct watch_filter filter;
     bool is_stale;
     uint64_t told;       /* all revisions up to this one are sent or in `block` */
     struct block *block; /* being sent; NULL: none */
@@ -136,17 +145,23 @@ static void on_drain(struct http_server_request *request)
 
 /* ---- reading ---- */
 
+static struct slice filter_name(const struct watch_filter *filter)
+{
+    return (struct slice){.data = filter->name, .size = filter->name_size};
+}
+
 static void block_run(struct job *job)
 {
     struct block *block = job->owner;
 
-    watch_events_read(block->control->env, block->kind, block->since, &block->text,
-                      &block->until, &block->err);
+    watch_events_read(block->control->env, block->filter.kind, filter_name(&block->filter),
+                      block->since, &block->text, &block->until, &block->err);
 }
 
 static bool waits_for(const struct watch *watch, const struct block *block)
 {
-    return watch->block == NULL && watch->kind == block->kind &&
+    return watch->block == NULL && watch->filter.kind == block->filter.kind &&
+           slice_equal(filter_name(&watch->filter), filter_name(&block->filter)) &&
            watch->told == block->since;
 }
 
@@ -225,7 +240,7 @@ static void start_next_read(struct control *control)
     if (block == NULL)
         return; /* retried on the next update */
     block->control = control;
-    block->kind = watch->kind;
+    block->filter = watch->filter;
     block->since = watch->told;
     block->references = 1;
     buffer_init(&block->text, 0);
@@ -340,6 +355,25 @@ static bool read_since(struct request *request, uint64_t *since)
     return check_reach(request, *since);
 }
 
+/* Reads ?kind and ?name. False: the request has already been failed. */
+static bool read_filter(struct request *request, struct watch_filter *ret_filter)
+{
+    struct history_filter filter;
+
+    if (!history_filter_read(request, &filter))
+        return false;
+    if (filter.name.size > RESOURCE_NAME_MAX) {
+        request_fail(request, GW_MALFORMED,
+                     "invalid name '%.*s': expected at most %d characters",
+                     SLICE_ARG(filter.name), RESOURCE_NAME_MAX);
+        return false;
+    }
+    *ret_filter = (struct watch_filter){.kind = filter.kind, .name_size = filter.name.size};
+    if (filter.name.size > 0)
+        memcpy(ret_filter->name, filter.name.data, filter.name.size);
+    return true;
+}
+
 static bool has_room(struct request *request)
 {
     struct watches *watches = watch_state(request->control);
@@ -362,11 +396,11 @@ static bool has_room(struct request *request)
 static void begin(struct request *request)
 {
     struct control *control = request->control;
-    struct history_filter filter;
+    struct watch_filter filter;
     char revision[24];
     uint64_t since;
 
-    if (!has_room(request) || !history_filter_read(request, &filter) ||
+    if (!has_room(request) || !read_filter(request, &filter) ||
         !read_since(request, &since))
         return;
     struct watch *watch = calloc(1, sizeof *watch);
@@ -375,7 +409,7 @@ static void begin(struct request *request)
         return;
     }
     watch->control = control;
-    watch->kind = filter.kind;
+    watch->filter = filter;
     watch->is_stale = request->is_stale;
     watch->told = since;
     watch->moved_ms = control_now_ms(control);

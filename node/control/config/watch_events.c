@@ -2,7 +2,7 @@
  *   event: changed
  *   data: {"revision","action","kind","name","at","by","message","resource"}
  *   id: 4183          only on the last event of a revision
- * If the last revision read has no change of the watched kind, a bare id follows. The
+ * If the last revision read has no change that matches the filter, a bare id follows. The
  * client stores it and dispatches no event. So a watch of a kind that rarely changes can be
  * resumed after the history has been compacted. */
 #include "node/control/config/watch_events.h"
@@ -90,10 +90,10 @@ static enum result write_entry(struct buffer *text, const struct replay_entry *e
     return result;
 }
 
-static enum result write_replay(struct txn *txn, enum kind kind, uint64_t since,
-                                struct buffer *text, uint64_t *until, struct error *err)
+static enum result write_replay(struct txn *txn, const struct history_filter *filter,
+                                uint64_t since, struct buffer *text, uint64_t *until,
+                                struct error *err)
 {
-    const struct history_filter filter = {.kind = kind};
     struct replay replay;
     bool has_any = true;
 
@@ -103,7 +103,7 @@ static enum result write_replay(struct txn *txn, enum kind kind, uint64_t since,
     for (size_t i = 0; result == GW_OK && i < replay.count; i++) {
         if (GW_INJECTED_BUG("watch-gap") && replay.entries[i].revision % 64 == 0)
             continue;
-        result = write_entry(text, &replay.entries[i], &filter, &has_any, err);
+        result = write_entry(text, &replay.entries[i], filter, &has_any, err);
         if (text->size >= WATCH_EVENTS_BYTES) {
             *until = replay.entries[i].revision;
             break;
@@ -117,9 +117,11 @@ static enum result write_replay(struct txn *txn, enum kind kind, uint64_t since,
     return result;
 }
 
-enum result watch_events_read(struct env *env, enum kind kind, uint64_t since,
-                              struct buffer *text, uint64_t *ret_until, struct error *err)
+enum result watch_events_read(struct env *env, enum kind kind, struct slice name,
+                              uint64_t since, struct buffer *text, uint64_t *ret_until,
+                              struct error *err)
 {
+    const struct history_filter filter = {.kind = kind, .name = name};
     struct record_state state;
     struct txn *txn;
     uint64_t until = since;
@@ -131,7 +133,7 @@ enum result watch_events_read(struct env *env, enum kind kind, uint64_t since,
         error_set(err, result, "read the history: %s", result_text(result));
     else if (state.revision > since) {
         until = state.revision;
-        result = write_replay(txn, kind, since, text, &until, err);
+        result = write_replay(txn, &filter, since, text, &until, err);
     }
     txn_abort(txn);
     if (result == GW_OK)

@@ -101,7 +101,7 @@ static const char *told(enum kind kind, uint64_t since, uint64_t *until)
     size_t used = 0;
 
     buffer_init(&text, 0);
-    if (watch_events_read(scratch.env, kind, since, &text, until, &err) != GW_OK)
+    if (watch_events_read(scratch.env, kind, SLICE(""), since, &text, until, &err) != GW_OK)
         fail_msg("%s", err.text);
     rest = buffer_slice(&text);
     out[0] = '\0';
@@ -181,8 +181,9 @@ static void much_is_told_in_steps_that_end_with_a_revision(void **state)
     while (until < entry_index) {
         uint64_t before = until;
         buffer_init(&text, 0);
-        assert_int_equal(
-            watch_events_read(scratch.env, KIND_NONE, before, &text, &until, &err), GW_OK);
+        assert_int_equal(watch_events_read(scratch.env, KIND_NONE, SLICE(""), before, &text,
+                                           &until, &err),
+                         GW_OK);
         assert_true(until > before);
         assert_true(text.size < WATCH_EVENTS_BYTES + 8 * sizeof message);
         struct slice rest = buffer_slice(&text), line;
@@ -205,10 +206,12 @@ static void what_the_history_has_dropped_is_compacted(void **state)
     for (unsigned i = 0; i <= (int)RETENTION_HISTORY; i++)
         change(1 + i, KEYS("policy/a"));
     buffer_init(&text, 0);
-    assert_int_equal(watch_events_read(scratch.env, KIND_NONE, 0, &text, &until, &err),
-                     GW_COMPACTED);
-    assert_int_equal(watch_events_read(scratch.env, KIND_NONE, 1, &text, &until, &err),
-                     GW_OK);
+    assert_int_equal(
+        watch_events_read(scratch.env, KIND_NONE, SLICE(""), 0, &text, &until, &err),
+        GW_COMPACTED);
+    assert_int_equal(
+        watch_events_read(scratch.env, KIND_NONE, SLICE(""), 1, &text, &until, &err),
+        GW_OK);
     buffer_deinit(&text);
 }
 
