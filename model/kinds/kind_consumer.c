@@ -160,9 +160,10 @@ static struct consumer_spec *with_keys(struct arena *arena,
         struct slice *const texts[] = {&keys[i].id, &keys[i].sha256, &keys[i].not_before,
                                        &keys[i].expires};
         for (size_t k = 0; k < sizeof texts / sizeof texts[0]; k++) {
-            if (texts[k]->size > 0)
-                *texts[k] = arena_copy(arena, *texts[k]);
-            if (texts[k]->size > 0 && texts[k]->data == NULL)
+            if (texts[k]->size == 0)
+                continue;
+            *texts[k] = arena_copy(arena, *texts[k]);
+            if (texts[k]->data == NULL)
                 return NULL;
         }
     }

@@ -45,15 +45,18 @@ static void rollback_free(struct rollback *rollback)
 }
 
 /* A rollback does not restore a Consumer's revoked keys or undo `disabled`. A deleted
- * Consumer (`now` is NULL) is restored disabled and without keys. */
-static void keep_revocations(struct resource *resource, const struct resource *now)
+ * Consumer (`now` is NULL) is restored disabled and without keys. Returns false when out of
+ * memory. */
+static bool keep_revocations(struct resource *resource, const struct resource *now)
 {
     static const struct consumer_spec deleted = {.disabled = true};
     const struct consumer_spec *kept = consumer_keep_revocations(
         &resource->arena, resource->consumer, now == NULL ? &deleted : now->consumer);
 
-    if (kept != NULL)
-        resource->consumer = kept;
+    if (kept == NULL)
+        return false;
+    resource->consumer = kept;
+    return true;
 }
 
 /* Omits objects that already have their old value. Also omits Admins, because a rollback
@@ -65,11 +68,20 @@ static void write_body(struct rollback *rollback, struct change *change)
     size_t kept = 0;
     struct json_writer writer;
 
+    /* A separate pass, so that a failure leaves the list of items intact. */
+    for (size_t i = 0; i < change->count; i++) {
+        const struct change_item *item = &change->items[i];
+        if (item->kind == KIND_CONSUMER && item->resource != NULL &&
+            !keep_revocations(item->resource,
+                              catalog_get(catalog, item->kind, item->name))) {
+            error_set(&rollback->err, GW_NO_MEMORY, "roll back Consumer '%.*s'",
+                      SLICE_ARG(item->name));
+            return;
+        }
+    }
     for (size_t i = 0; i < change->count; i++) {
         struct change_item *item = &change->items[i];
         const struct resource *now = catalog_get(catalog, item->kind, item->name);
-        if (item->kind == KIND_CONSUMER && item->resource != NULL)
-            keep_revocations(item->resource, now);
         bool is_same =
             item->kind == KIND_ADMIN ||
             (item->resource == NULL ? now == NULL
@@ -162,6 +174,10 @@ static bool read_key(struct rollback *rollback, struct slice kind_text, struct s
         return false;
     }
     rollback->key = arena_copy(&rollback->request->arena, slice_from_string(key));
+    if (rollback->key.size == 0) { /* an empty key would select every object */
+        error_set(err, GW_NO_MEMORY, "roll back");
+        return false;
+    }
     return true;
 }
 
