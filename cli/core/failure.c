@@ -113,8 +113,8 @@ int fail_kind(const char *text)
     if (near != NULL)
         return fail(GW_USAGE, "gwctl schema KIND", "unknown kind '%s' (did you mean '%s'?)",
                     text, near);
-    return fail(
-        GW_USAGE, "gwctl --help",
-        "unknown kind '%s': one of Cluster, Region, Listener, Service, Route, Policy",
-        text);
+#define X(constant, word, name, plural) ", " name
+    static const char kinds[] = GW_KINDS(X);
+#undef X
+    return fail(GW_USAGE, "gwctl --help", "unknown kind '%s': one of %s", text, &kinds[2]);
 }

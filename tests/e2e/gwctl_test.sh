@@ -112,6 +112,8 @@ next_is "cluster statsu" "cluster status"
 next_is "get route hello --ouput json" "get --help"
 expect 2 "an unknown kind" gw 1 get rout
 says "with a suggestion" "did you mean '[rR]oute'"
+expect 2 "a kind that resembles none" gw 1 get zzzzzzzz
+says "lists every kind" 'one of Cluster, Region, Listener, Certificate, Service, Route, Policy, Consumer, Jwks, Webhook, Admin$'
 expect 2 "an argument too few" gw 1 describe route
 expect 0 "--help" "$GW_BIN/gwctl" --help
 says "lists commands and exit codes" 'cluster init' 'apply' '^Exit codes'
