@@ -12,8 +12,6 @@
 
 #define TRAILING_STRETCH 3
 
-#define TRAILING_STRETCH 3
-
 static bool is_long(const struct replica *replica, uint64_t applied)
 {
     return log_bytes_between(&replica->log_bytes, replica->label.index, applied) >=
