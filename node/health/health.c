@@ -20,7 +20,7 @@
 #define EAGER_FOR 1000
 
 /* This module's own messages. Calls to the member come back as struct health_call. */
-enum order_type { ORDER_SNAPSHOT = 200, ORDER_VIEW, ORDER_VISIBLE, ORDER_CLOSE };
+enum order_type { ORDER_RUNTIME_CONFIG = 200, ORDER_VIEW, ORDER_VISIBLE, ORDER_CLOSE };
 struct order {
     struct member_mail head;        /* type: enum order_type */
     struct runtime_config *runtime; /* owned reference */
@@ -256,7 +256,7 @@ static void on_mail(struct mail *mail, void *owner)
     }
     struct order *order = container_of(head, struct order, head);
     switch ((enum order_type)head->type) {
-    case ORDER_SNAPSHOT:
+    case ORDER_RUNTIME_CONFIG:
         if (health->is_closing)
             runtime_config_unref(order->runtime);
         else
@@ -298,7 +298,7 @@ static void order_post(struct health *health, struct order *order)
 
 void health_set_runtime_config(struct health *health, struct runtime_config *runtime)
 {
-    struct order *order = order_new(ORDER_SNAPSHOT);
+    struct order *order = order_new(ORDER_RUNTIME_CONFIG);
 
     if (order == NULL)
         runtime_config_unref(runtime);

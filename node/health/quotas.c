@@ -163,10 +163,10 @@ static void set_parts(struct health *health, const struct quota_node *nodes, uin
 {
     struct quotas *quotas = health->quotas;
     struct quota_table *table = &quotas->shared_counters->quotas;
-    const struct quota_member *seat =
+    const struct quota_member *member =
         quota_member_of(&quotas->record, health->options.node);
-    uint32_t floor = seat == NULL ? 0 : seat->shared.used;
-    uint32_t regional = seat == NULL ? 0 : seat->regional.used;
+    uint32_t floor = member == NULL ? 0 : member->shared.used;
+    uint32_t regional = member == NULL ? 0 : member->regional.used;
     uint64_t region = 0;
 
     for (uint32_t i = 0; i < count; i++) {
@@ -359,7 +359,8 @@ static void take_grants(struct health *health, const struct quota_grant *grants,
         shared_zone_wake(&quotas->shared_counters->shared_zone, NULL);
 }
 
-static void plead(struct health *health, const struct quota_lease_request *lease_request)
+static void request_floor(struct health *health,
+                          const struct quota_lease_request *lease_request)
 {
     struct quotas *quotas = health->quotas;
 
@@ -393,7 +394,7 @@ static uint32_t grant(struct health *health, const struct quota_ask *asks, uint3
         uint32_t lease_request_count = quota_owner_floor_requests(
             quotas->owner, asks[i].key, now_ms, floor_requests, QUOTA_NODES);
         for (uint32_t k = 0; k < lease_request_count; k++)
-            plead(health, &floor_requests[k]);
+            request_floor(health, &floor_requests[k]);
     }
     return granted;
 }

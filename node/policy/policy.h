@@ -108,12 +108,12 @@ struct rate_limit_plan {
     struct slice header; /* with KEY_HEADER */
 };
 
-/* Returns the key that a client is counted under. `by` selects what `downstream` is: an
+/* Returns the key that a client is counted under. `by` selects what `client` is: an
  * address, Consumer name, header value or route. With `quotas`, which has the node's
  * region, this is the key that owners use; with NULL, that of the usage table. Any
  * thread. */
 uint64_t rate_limit_key(const struct rate_limit_plan *limit, enum limit_key by,
-                        struct slice downstream, const struct quota_table *quotas);
+                        struct slice client, const struct quota_table *quotas);
 
 /* The limit for a client; `own` is its Consumer's, or NULL. */
 struct usage_rule rate_limit_usage_rule(const struct rate_limit_plan *limit,

@@ -42,10 +42,10 @@ static uint64_t address_key(const struct rate_limit_plan *limit, struct slice ip
 
 /* The key holds `by` unhashed, so that no header value can collide with an address. */
 uint64_t rate_limit_key(const struct rate_limit_plan *limit, enum limit_key by,
-                        struct slice downstream, const struct quota_table *quotas)
+                        struct slice client, const struct quota_table *quotas)
 {
-    uint64_t both[2] = {limit->id, by == KEY_CLIENT_IP ? address_key(limit, downstream)
-                                                       : digest(limit, downstream)};
+    uint64_t both[2] = {limit->id, by == KEY_CLIENT_IP ? address_key(limit, client)
+                                                       : digest(limit, client)};
 
     if (quotas != NULL && (limit->shared.kind & QUOTA_REGIONAL) != 0)
         both[0] ^= atomic_load_explicit(&quotas->region, memory_order_relaxed);

@@ -54,22 +54,22 @@ static void stop(struct responder *responder)
 static void deliver(struct mail *mail, void *owner)
 {
     struct responder *responder = owner;
-    struct responder_mail *datagram = container_of(mail, struct responder_mail, mail);
+    struct responder_mail *message = container_of(mail, struct responder_mail, mail);
 
-    switch (datagram->type) {
+    switch (message->type) {
     case MAIL_STEER_CONFIG:
         steer_config_free(responder->steer_config);
-        responder->steer_config = datagram->steer_config;
+        responder->steer_config = message->steer_config;
         break;
     case MAIL_NODE_TABLE:
-        responder->node_table = datagram->node_table;
-        memcpy(responder->line, datagram->line, sizeof responder->line);
+        responder->node_table = message->node_table;
+        memcpy(responder->line, message->line, sizeof responder->line);
         break;
     case MAIL_STOP:
         stop(responder);
         break;
     }
-    free(datagram);
+    free(message);
 }
 
 static void run(void *argument)
@@ -173,12 +173,12 @@ enum result responder_open(const struct responder_options *options,
     return err->code;
 }
 
-static bool post(struct responder *responder, struct responder_mail *datagram)
+static bool post(struct responder *responder, struct responder_mail *message)
 {
-    if (mailbox_post(&responder->inbox, &datagram->mail))
+    if (mailbox_post(&responder->inbox, &message->mail))
         return true;
-    steer_config_free(datagram->steer_config);
-    free(datagram);
+    steer_config_free(message->steer_config);
+    free(message);
     return false;
 }
 
@@ -186,13 +186,13 @@ void responder_close(struct responder *responder)
 {
     if (responder == NULL)
         return;
-    struct responder_mail *datagram = calloc(1, sizeof *datagram);
-    while (datagram == NULL) { /* it must stop before its memory is freed */
+    struct responder_mail *message = calloc(1, sizeof *message);
+    while (message == NULL) { /* it must stop before its memory is freed */
         usleep(1000);
-        datagram = calloc(1, sizeof *datagram);
+        message = calloc(1, sizeof *message);
     }
-    datagram->type = MAIL_STOP;
-    post(responder, datagram);
+    message->type = MAIL_STOP;
+    post(responder, message);
     uv_thread_join(&responder->thread);
     responder_free(responder);
 }
@@ -200,28 +200,28 @@ void responder_close(struct responder *responder)
 bool responder_set_steer_config(struct responder *responder,
                                 struct steer_config *steer_config)
 {
-    struct responder_mail *datagram = calloc(1, sizeof *datagram);
+    struct responder_mail *message = calloc(1, sizeof *message);
 
-    if (datagram == NULL) {
+    if (message == NULL) {
         steer_config_free(steer_config);
         return false;
     }
-    datagram->type = MAIL_STEER_CONFIG;
-    datagram->steer_config = steer_config;
-    return post(responder, datagram);
+    message->type = MAIL_STEER_CONFIG;
+    message->steer_config = steer_config;
+    return post(responder, message);
 }
 
 bool responder_set_node_table(struct responder *responder,
                               const struct node_table *node_table, const char *line)
 {
-    struct responder_mail *datagram = calloc(1, sizeof *datagram);
+    struct responder_mail *message = calloc(1, sizeof *message);
 
-    if (datagram == NULL)
+    if (message == NULL)
         return false;
-    datagram->type = MAIL_NODE_TABLE;
-    datagram->node_table = *node_table;
-    snprintf(datagram->line, sizeof datagram->line, "%.*s\n", RESPONDER_LINE - 1, line);
-    return post(responder, datagram);
+    message->type = MAIL_NODE_TABLE;
+    message->node_table = *node_table;
+    snprintf(message->line, sizeof message->line, "%.*s\n", RESPONDER_LINE - 1, line);
+    return post(responder, message);
 }
 
 const struct responder_counts *responder_counts(const struct responder *responder)

@@ -5,7 +5,7 @@
 #include "raft/rules/membership_plan.h"
 
 /* What is known of a server of Raft's configuration. */
-struct seat {
+struct plan_member {
     const struct replica_server *server;
     const struct membership_plan_node *node; /* NULL: it has no record any more */
     bool is_voter, is_leader, is_here;
@@ -16,8 +16,8 @@ struct seat {
 
 struct stock {
     const struct membership_plan_options *options;
-    struct seat seats[MEMBERSHIP_PLAN_NODES];
-    unsigned seat_count;
+    struct plan_member members[MEMBERSHIP_PLAN_NODES];
+    unsigned member_count;
     unsigned voters, here; /* all voters, and the reachable ones */
     unsigned staying;      /* voters neither leaving nor lost */
     unsigned ready;        /* stand-bys */
@@ -98,16 +98,17 @@ static unsigned largest_odd(unsigned n)
 /* ---- survey ---- */
 
 static void look_at(struct membership_plan *membership_plan, struct stock *stock,
-                    struct seat *seat, const struct replica_view *view, uint64_t now_ms)
+                    struct plan_member *member, const struct replica_view *view,
+                    uint64_t now_ms)
 {
     const struct membership_plan_options *options = stock->options;
-    size_t at = memory_of(membership_plan, seat->server->id, now_ms);
-    bool is_near = seat->is_here && seat->server->match > 0 &&
-                   seat->server->match + options->lag >= view->last;
+    size_t at = memory_of(membership_plan, member->server->id, now_ms);
+    bool is_near = member->is_here && member->server->match > 0 &&
+                   member->server->match + options->lag >= view->last;
 
     if (at == MEMBERSHIP_PLAN_NODES)
         return;
-    if (seat->is_here)
+    if (member->is_here)
         membership_plan->nodes[at].seen_ms = now_ms;
     if (!is_near)
         membership_plan->nodes[at].caught_up_ms = 0;
@@ -116,10 +117,11 @@ static void look_at(struct membership_plan *membership_plan, struct stock *stock
 
     uint64_t since = membership_plan->nodes[at].caught_up_ms;
     uint64_t stable_ms = stock->voters < 3 ? options->grow_ms : options->stable_ms;
-    seat->is_ready = seat->server->role == REPLICA_STANDBY && seat->node != NULL &&
-                     wants_vote(seat->node) && since != 0 && now_ms - since >= stable_ms;
-    seat->is_lost = seat->is_voter && !seat->is_leaving && !seat->is_here &&
-                    now_ms - membership_plan->nodes[at].seen_ms >= options->replace_ms;
+    member->is_ready = member->server->role == REPLICA_STANDBY && member->node != NULL &&
+                       wants_vote(member->node) && since != 0 &&
+                       now_ms - since >= stable_ms;
+    member->is_lost = member->is_voter && !member->is_leaving && !member->is_here &&
+                      now_ms - membership_plan->nodes[at].seen_ms >= options->replace_ms;
 }
 
 static void collect_servers(struct membership_plan *membership_plan,
@@ -138,19 +140,20 @@ static void collect_servers(struct membership_plan *membership_plan,
     for (unsigned i = 0; i < view->server_count; i++)
         stock->voters += view->servers[i].role == REPLICA_VOTER;
     for (unsigned i = 0; i < view->server_count && i < MEMBERSHIP_PLAN_NODES; i++) {
-        struct seat *seat = &stock->seats[stock->seat_count++];
-        seat->server = &view->servers[i];
-        seat->node = node_of(nodes, node_count, seat->server->id);
-        seat->is_voter = seat->server->role == REPLICA_VOTER;
-        seat->is_leader = seat->server->id == view->leader;
+        struct plan_member *member = &stock->members[stock->member_count++];
+        member->server = &view->servers[i];
+        member->node = node_of(nodes, node_count, member->server->id);
+        member->is_voter = member->server->role == REPLICA_VOTER;
+        member->is_leader = member->server->id == view->leader;
         /* A node without a record is rejected on every link. */
-        seat->is_here = seat->is_leader || (seat->node != NULL && seat->node->reachable);
-        seat->is_leaving =
-            seat->is_voter && (seat->node == NULL || !wants_vote(seat->node));
-        look_at(membership_plan, stock, seat, view, now_ms);
-        stock->ready += seat->is_ready;
-        stock->here += seat->is_voter && seat->is_here;
-        stock->staying += seat->is_voter && !seat->is_leaving && !seat->is_lost;
+        member->is_here =
+            member->is_leader || (member->node != NULL && member->node->reachable);
+        member->is_leaving =
+            member->is_voter && (member->node == NULL || !wants_vote(member->node));
+        look_at(membership_plan, stock, member, view, now_ms);
+        stock->ready += member->is_ready;
+        stock->here += member->is_voter && member->is_here;
+        stock->staying += member->is_voter && !member->is_leaving && !member->is_lost;
     }
 }
 
@@ -158,10 +161,10 @@ static unsigned voters_in(const struct stock *stock, uint64_t region)
 {
     unsigned n = 0;
 
-    for (unsigned i = 0; i < stock->seat_count; i++) {
-        const struct seat *seat = &stock->seats[i];
-        n += seat->is_voter && !seat->is_leaving && !seat->is_lost &&
-             seat->node->region == region;
+    for (unsigned i = 0; i < stock->member_count; i++) {
+        const struct plan_member *member = &stock->members[i];
+        n += member->is_voter && !member->is_leaving && !member->is_lost &&
+             member->node->region == region;
     }
     return n;
 }
@@ -184,32 +187,32 @@ static struct membership_plan_change settle_others(const struct stock *stock,
             return (struct membership_plan_change){MEMBERSHIP_PLAN_ASSIGN, nodes[i].id,
                                                    REPLICA_STANDBY};
     }
-    for (unsigned i = 0; i < stock->seat_count; i++) {
-        const struct seat *seat = &stock->seats[i];
-        if (!seat->is_voter && seat->node == NULL)
-            return (struct membership_plan_change){MEMBERSHIP_PLAN_REMOVE, seat->server->id,
-                                                   seat->server->role};
+    for (unsigned i = 0; i < stock->member_count; i++) {
+        const struct plan_member *member = &stock->members[i];
+        if (!member->is_voter && member->node == NULL)
+            return (struct membership_plan_change){
+                MEMBERSHIP_PLAN_REMOVE, member->server->id, member->server->role};
     }
     return nothing;
 }
 
 /* The standby to promote: the role "voter" before "auto", then the region with the fewest
  * voters, then the oldest. */
-static const struct seat *best_standby(const struct stock *stock)
+static const struct plan_member *best_standby(const struct stock *stock)
 {
-    const struct seat *best = NULL;
+    const struct plan_member *best = NULL;
     unsigned best_region = 0;
 
-    for (unsigned i = 0; i < stock->seat_count; i++) {
-        const struct seat *seat = &stock->seats[i];
-        if (!seat->is_ready)
+    for (unsigned i = 0; i < stock->member_count; i++) {
+        const struct plan_member *member = &stock->members[i];
+        if (!member->is_ready)
             continue;
-        unsigned region = voters_in(stock, seat->node->region);
-        bool named = is_named(seat->node);
+        unsigned region = voters_in(stock, member->node->region);
+        bool named = is_named(member->node);
         bool best_named = best != NULL && is_named(best->node);
         if (best == NULL || named > best_named ||
             (named == best_named && region < best_region)) {
-            best = seat;
+            best = member;
             best_region = region;
         }
     }
@@ -218,23 +221,23 @@ static const struct seat *best_standby(const struct stock *stock)
 
 /* The healthy voter to demote: the role "auto" before "voter", then the region with the
  * most voters, then the youngest. Never the leader. */
-static const struct seat *least_missed(const struct stock *stock)
+static const struct plan_member *least_missed(const struct stock *stock)
 {
-    const struct seat *least = NULL;
+    const struct plan_member *least = NULL;
     unsigned least_region = 0;
 
-    for (unsigned i = 0; i < stock->seat_count; i++) {
-        const struct seat *seat = &stock->seats[i];
-        if (!seat->is_voter || seat->is_leader || seat->is_leaving || seat->is_lost)
+    for (unsigned i = 0; i < stock->member_count; i++) {
+        const struct plan_member *member = &stock->members[i];
+        if (!member->is_voter || member->is_leader || member->is_leaving || member->is_lost)
             continue;
-        unsigned region = voters_in(stock, seat->node->region);
-        bool named = is_named(seat->node);
+        unsigned region = voters_in(stock, member->node->region);
+        bool named = is_named(member->node);
         bool least_named = least != NULL && is_named(least->node);
         if (least == NULL || named < least_named ||
             (named == least_named &&
              (region > least_region ||
-              (region == least_region && seat->server->id > least->server->id)))) {
-            least = seat;
+              (region == least_region && member->server->id > least->server->id)))) {
+            least = member;
             least_region = region;
         }
     }
@@ -242,9 +245,9 @@ static const struct seat *least_missed(const struct stock *stock)
 }
 
 /* Whether swapping a standby in would improve the set of voters. */
-static bool is_swap_worthwhile(const struct stock *stock, const struct seat *standby)
+static bool is_swap_worthwhile(const struct stock *stock, const struct plan_member *standby)
 {
-    const struct seat *least = least_missed(stock);
+    const struct plan_member *least = least_missed(stock);
 
     if (least == NULL || is_named(least->node))
         return false;
@@ -259,7 +262,7 @@ static bool may_promote(const struct stock *stock)
 
 static struct membership_plan_change promote(const struct stock *stock)
 {
-    const struct seat *best = best_standby(stock);
+    const struct plan_member *best = best_standby(stock);
 
     if (best == NULL || !may_promote(stock))
         return nothing;
@@ -278,39 +281,40 @@ static struct membership_plan_change promote(const struct stock *stock)
 }
 
 /* The node to transfer leadership to before the leader's own role changes. */
-static const struct seat *best_successor(const struct stock *stock)
+static const struct plan_member *best_successor(const struct stock *stock)
 {
-    const struct seat *best = NULL;
+    const struct plan_member *best = NULL;
 
-    for (unsigned i = 0; i < stock->seat_count; i++) {
-        const struct seat *seat = &stock->seats[i];
-        if (seat->is_voter && !seat->is_leader && !seat->is_leaving && seat->is_here &&
-            (best == NULL || seat->server->match > best->server->match))
-            best = seat;
+    for (unsigned i = 0; i < stock->member_count; i++) {
+        const struct plan_member *member = &stock->members[i];
+        if (member->is_voter && !member->is_leader && !member->is_leaving &&
+            member->is_here &&
+            (best == NULL || member->server->match > best->server->match))
+            best = member;
     }
     return best;
 }
 
 static struct membership_plan_change take_vote(const struct stock *stock,
-                                               const struct seat *seat)
+                                               const struct plan_member *member)
 {
-    unsigned here = stock->here - seat->is_here;
+    unsigned here = stock->here - member->is_here;
     unsigned left = stock->voters - 1;
 
     /* The last voter is never removed, and the reachable voters must remain a majority. */
     if (left == 0 || here < left / 2 + 1)
         return nothing;
-    if (seat->is_leader) {
-        const struct seat *successor = best_successor(stock);
+    if (member->is_leader) {
+        const struct plan_member *successor = best_successor(stock);
         if (successor == NULL)
             return nothing;
         return (struct membership_plan_change){MEMBERSHIP_PLAN_TRANSFER,
                                                successor->server->id, REPLICA_VOTER};
     }
-    if (seat->node == NULL)
-        return (struct membership_plan_change){MEMBERSHIP_PLAN_REMOVE, seat->server->id,
+    if (member->node == NULL)
+        return (struct membership_plan_change){MEMBERSHIP_PLAN_REMOVE, member->server->id,
                                                REPLICA_VOTER};
-    return (struct membership_plan_change){MEMBERSHIP_PLAN_ASSIGN, seat->server->id,
+    return (struct membership_plan_change){MEMBERSHIP_PLAN_ASSIGN, member->server->id,
                                            REPLICA_STANDBY};
 }
 
@@ -318,10 +322,10 @@ static struct membership_plan_change demote(const struct stock *stock)
 {
     struct membership_plan_change change = nothing;
 
-    for (unsigned i = 0; i < stock->seat_count && change.step == MEMBERSHIP_PLAN_NOTHING;
+    for (unsigned i = 0; i < stock->member_count && change.step == MEMBERSHIP_PLAN_NOTHING;
          i++) {
-        if (stock->seats[i].is_leaving)
-            change = take_vote(stock, &stock->seats[i]);
+        if (stock->members[i].is_leaving)
+            change = take_vote(stock, &stock->members[i]);
     }
     /* Three voters are never reduced to two automatically, nor two to one. An extra copy of
      * every write is worth more than a smaller quorum. */
@@ -329,13 +333,13 @@ static struct membership_plan_change demote(const struct stock *stock)
         return change;
     /* A lost voter is removed once it is replaced, or if that lowers the quorum without
      * lowering the fault tolerance. */
-    for (unsigned i = 0; i < stock->seat_count && change.step == MEMBERSHIP_PLAN_NOTHING;
+    for (unsigned i = 0; i < stock->member_count && change.step == MEMBERSHIP_PLAN_NOTHING;
          i++) {
-        if (stock->seats[i].is_lost &&
+        if (stock->members[i].is_lost &&
             (stock->staying >= stock->target || stock->voters % 2 == 0))
-            change = take_vote(stock, &stock->seats[i]);
+            change = take_vote(stock, &stock->members[i]);
     }
-    const struct seat *least = least_missed(stock);
+    const struct plan_member *least = least_missed(stock);
     if (change.step == MEMBERSHIP_PLAN_NOTHING && stock->voters > stock->target &&
         least != NULL && stock->staying == stock->voters)
         change = take_vote(stock, least);
@@ -346,15 +350,15 @@ static struct membership_plan_change demote(const struct stock *stock)
  * it. Leadership must move first. */
 static struct membership_plan_change step_aside(const struct stock *stock)
 {
-    const struct seat *best = best_standby(stock);
-    const struct seat *successor = best_successor(stock);
+    const struct plan_member *best = best_standby(stock);
+    const struct plan_member *successor = best_successor(stock);
 
     if (best == NULL || successor == NULL || !is_named(best->node) || !may_promote(stock) ||
         stock->voters != stock->target || stock->staying != stock->voters)
         return nothing;
-    for (unsigned i = 0; i < stock->seat_count; i++) {
-        const struct seat *seat = &stock->seats[i];
-        if (seat->is_voter && is_named(seat->node) == seat->is_leader)
+    for (unsigned i = 0; i < stock->member_count; i++) {
+        const struct plan_member *member = &stock->members[i];
+        if (member->is_voter && is_named(member->node) == member->is_leader)
             return nothing;
     }
     return (struct membership_plan_change){MEMBERSHIP_PLAN_TRANSFER, successor->server->id,

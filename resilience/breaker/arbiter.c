@@ -102,10 +102,10 @@ const struct voter *arbiter_voter(const struct arbiter *arbiter, uint64_t node,
                                   const struct subject *subject)
 {
     for (size_t i = 0; i < arbiter->voter_count; i++)
-        if (arbiter->jurors[i].id == node)
-            return slice_equal(slice_from_string(arbiter->jurors[i].region),
+        if (arbiter->voters[i].id == node)
+            return slice_equal(slice_from_string(arbiter->voters[i].region),
                                subject->parts.region)
-                       ? &arbiter->jurors[i]
+                       ? &arbiter->voters[i]
                        : NULL;
     return NULL;
 }
@@ -117,36 +117,36 @@ static int compare_voters(const void *a, const void *b)
     return left->id < right->id ? -1 : left->id > right->id;
 }
 
-static bool are_same(const struct arbiter *arbiter, const struct voter *jurors,
+static bool are_same(const struct arbiter *arbiter, const struct voter *voters,
                      size_t count)
 {
     if (count != arbiter->voter_count)
         return false;
     for (size_t i = 0; i < count; i++)
-        if (arbiter->jurors[i].id != jurors[i].id ||
-            arbiter->jurors[i].is_live != jurors[i].is_live ||
-            strcmp(arbiter->jurors[i].region, jurors[i].region) != 0)
+        if (arbiter->voters[i].id != voters[i].id ||
+            arbiter->voters[i].is_live != voters[i].is_live ||
+            strcmp(arbiter->voters[i].region, voters[i].region) != 0)
             return false;
     return true;
 }
 
 void arbiter_nodes(struct arbiter *arbiter, const struct arbiter_node *nodes, size_t count)
 {
-    struct voter jurors[VOTES_MAX] = {0};
+    struct voter voters[VOTES_MAX] = {0};
     struct table_slot *slot;
     size_t position = 0, kept = 0;
 
     for (size_t i = 0; i < count && kept < VOTES_MAX; i++) {
         if (nodes[i].region.size >= ARBITER_REGION)
             continue;
-        jurors[kept].id = nodes[i].id;
-        jurors[kept].is_live = nodes[i].is_live;
-        memcpy(jurors[kept++].region, nodes[i].region.data, nodes[i].region.size);
+        voters[kept].id = nodes[i].id;
+        voters[kept].is_live = nodes[i].is_live;
+        memcpy(voters[kept++].region, nodes[i].region.data, nodes[i].region.size);
     }
-    qsort(jurors, kept, sizeof jurors[0], compare_voters);
-    if (are_same(arbiter, jurors, kept))
+    qsort(voters, kept, sizeof voters[0], compare_voters);
+    if (are_same(arbiter, voters, kept))
         return;
-    memcpy(arbiter->jurors, jurors, sizeof jurors);
+    memcpy(arbiter->voters, voters, sizeof voters);
     arbiter->voter_count = kept;
     /* A node that fell silent may have been the one that blocked a verdict. */
     while ((slot = table_next(&arbiter->subjects, &position)) != NULL)

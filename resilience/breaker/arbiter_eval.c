@@ -28,7 +28,7 @@ size_t arbiter_gather(const struct arbiter *arbiter, const struct subject *subje
     size_t count = 0;
 
     for (size_t i = 0; i < arbiter->voter_count; i++) {
-        const struct voter *voter = &arbiter->jurors[i];
+        const struct voter *voter = &arbiter->voters[i];
 
         if (!voter->is_live || arbiter_voter(arbiter, voter->id, subject) == NULL)
             continue;
@@ -431,7 +431,7 @@ static unsigned region_nodes(const struct arbiter *arbiter, const struct subject
     unsigned count = 0;
 
     for (size_t i = 0; i < arbiter->voter_count; i++)
-        count += arbiter_voter(arbiter, arbiter->jurors[i].id, subject) != NULL;
+        count += arbiter_voter(arbiter, arbiter->voters[i].id, subject) != NULL;
     return count;
 }
 

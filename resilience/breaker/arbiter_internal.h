@@ -57,7 +57,7 @@ struct arbiter {
     struct table subjects; /* key → struct subject, owned */
     struct list_link ready, proposed, records;
     struct wheel wheel;
-    struct voter jurors[VOTES_MAX];
+    struct voter voters[VOTES_MAX];
     size_t voter_count;
     uint64_t hearing_ms; /* until then nothing is opened */
     bool is_busy, is_tick_due;

@@ -36,15 +36,15 @@ void quota_record_pack(struct buffer *out, const struct quota_record *record)
         pack_u64(out, record->ranges[i].owner);
         pack_u64(out, record->ranges[i].epoch);
     }
-    pack_array(out, record->seat_count);
-    for (uint32_t i = 0; i < record->seat_count; i++) {
-        const struct quota_member *seat = &record->seats[i];
+    pack_array(out, record->member_count);
+    for (uint32_t i = 0; i < record->member_count; i++) {
+        const struct quota_member *member = &record->members[i];
         pack_array(out, 7);
-        pack_u64(out, seat->node);
-        pack_u64(out, seat->region);
-        pack_bounds(out, seat->shared);
-        pack_bounds(out, seat->regional);
-        pack_u64(out, seat->share);
+        pack_u64(out, member->node);
+        pack_u64(out, member->region);
+        pack_bounds(out, member->shared);
+        pack_bounds(out, member->regional);
+        pack_u64(out, member->share);
     }
 }
 
@@ -55,14 +55,14 @@ static bool read_bounds(struct unpack_reader *in, uint32_t most,
            bounds->used <= bounds->kept && bounds->kept <= most;
 }
 
-static bool read_seat(struct unpack_reader *in, struct quota_member *seat)
+static bool read_member(struct unpack_reader *in, struct quota_member *member)
 {
-    return unpack_open_array(in, 7) && unpack_read_u64(in, &seat->node) &&
-           unpack_read_u64(in, &seat->region) &&
-           read_bounds(in, QUOTA_WHOLE, &seat->shared) &&
-           read_bounds(in, QUOTA_WHOLE, &seat->regional) &&
-           unpack_read_u32(in, &seat->share) &&
-           (seat->share <= QUOTA_WHOLE || seat->share == QUOTA_BY_DEMAND);
+    return unpack_open_array(in, 7) && unpack_read_u64(in, &member->node) &&
+           unpack_read_u64(in, &member->region) &&
+           read_bounds(in, QUOTA_WHOLE, &member->shared) &&
+           read_bounds(in, QUOTA_WHOLE, &member->regional) &&
+           unpack_read_u32(in, &member->share) &&
+           (member->share <= QUOTA_WHOLE || member->share == QUOTA_BY_DEMAND);
 }
 
 bool quota_record_unpack(struct slice bytes, struct quota_record *ret_record)
@@ -70,7 +70,7 @@ bool quota_record_unpack(struct slice bytes, struct quota_record *ret_record)
     struct quota_record record = {0};
     struct unpack_reader in;
     uint64_t format;
-    size_t ranges, seats;
+    size_t ranges, members;
 
     unpack_reader_init(&in, bytes);
     if (!unpack_open_array(&in, 8) || !unpack_read_u64(&in, &format) || format != FORMAT ||
@@ -86,10 +86,10 @@ bool quota_record_unpack(struct slice bytes, struct quota_record *ret_record)
             !unpack_read_u64(&in, &range->owner) || !unpack_read_u64(&in, &range->epoch))
             return false;
     }
-    if (!unpack_read_array(&in, &seats) || seats > QUOTA_NODES)
+    if (!unpack_read_array(&in, &members) || members > QUOTA_NODES)
         return false;
-    for (; record.seat_count < seats; record.seat_count++) {
-        if (!read_seat(&in, &record.seats[record.seat_count]))
+    for (; record.member_count < members; record.member_count++) {
+        if (!read_member(&in, &record.members[record.member_count]))
             return false;
     }
     if (in.rest.size > 0)
@@ -111,9 +111,9 @@ uint32_t quota_range_of(const struct quota_record *record, uint64_t region, uint
 
 const struct quota_member *quota_member_of(const struct quota_record *record, uint64_t node)
 {
-    for (uint32_t i = 0; i < record->seat_count; i++) {
-        if (record->seats[i].node == node)
-            return &record->seats[i];
+    for (uint32_t i = 0; i < record->member_count; i++) {
+        if (record->members[i].node == node)
+            return &record->members[i];
     }
     return NULL;
 }
@@ -149,26 +149,26 @@ struct quota_times quota_times_of(const struct quota_record *record)
 static bool is_first_of_region(const struct quota_record *record, uint32_t place)
 {
     for (uint32_t i = 0; i < place; i++) {
-        if (record->seats[i].region == record->seats[place].region)
+        if (record->members[i].region == record->members[place].region)
             return false;
     }
     return true;
 }
 
 struct quota_group quota_group_of(const struct quota_record *record,
-                                  const struct quota_member *seat)
+                                  const struct quota_member *member)
 {
-    const bool is_fixed = seat->share != QUOTA_BY_DEMAND;
-    struct quota_group circle = {.parts = is_fixed ? seat->share : QUOTA_WHOLE};
+    const bool is_fixed = member->share != QUOTA_BY_DEMAND;
+    struct quota_group group = {.parts = is_fixed ? member->share : QUOTA_WHOLE};
 
-    for (uint32_t i = 0; i < record->seat_count; i++) {
-        const struct quota_member *other = &record->seats[i];
-        if (is_fixed ? other->region == seat->region : other->share == QUOTA_BY_DEMAND)
-            circle.seats |= 1u << i;
+    for (uint32_t i = 0; i < record->member_count; i++) {
+        const struct quota_member *other = &record->members[i];
+        if (is_fixed ? other->region == member->region : other->share == QUOTA_BY_DEMAND)
+            group.members |= 1u << i;
         else if (!is_fixed && is_first_of_region(record, i))
-            circle.parts -= least(circle.parts, other->share);
+            group.parts -= least(group.parts, other->share);
     }
-    return circle;
+    return group;
 }
 
 /* ---- the leader ---- */
@@ -321,8 +321,8 @@ static bool move_ranges(struct quota_lead *lead, struct quota_record *next,
 static bool is_agreed(struct quota_lead *lead, const struct quota_record *record,
                       uint64_t for_ms, uint64_t now_ms)
 {
-    for (uint32_t i = 0; i < record->seat_count; i++) {
-        const struct quota_heard *heard = heard_of(lead, record->seats[i].node);
+    for (uint32_t i = 0; i < record->member_count; i++) {
+        const struct quota_heard *heard = heard_of(lead, record->members[i].node);
         if (heard == NULL || heard->version < record->version ||
             now_ms < heard->version_ms + for_ms)
             return false;
@@ -355,32 +355,33 @@ static bool relax(struct quota_bounds *bounds, uint32_t wanted)
     return is_changed;
 }
 
-static uint32_t peer_cluster_id(const struct quota_record *record,
-                                const struct quota_member *seat)
+static uint32_t region_member_count(const struct quota_record *record,
+                                    const struct quota_member *member)
 {
-    uint32_t fellows = 1;
+    uint32_t count = 1;
 
-    for (uint32_t i = 0; i < record->seat_count; i++)
-        fellows += &record->seats[i] != seat && record->seats[i].region == seat->region;
-    return fellows;
+    for (uint32_t i = 0; i < record->member_count; i++)
+        count +=
+            &record->members[i] != member && record->members[i].region == member->region;
+    return count;
 }
 
-static bool fit_seats(const struct quota_record *record, struct quota_record *next,
-                      const struct quota_node *nodes, uint32_t count)
+static bool fit_members(const struct quota_record *record, struct quota_record *next,
+                        const struct quota_node *nodes, uint32_t count)
 {
-    bool is_changed = record->seat_count != count;
+    bool is_changed = record->member_count != count;
 
-    next->seat_count = count;
+    next->member_count = count;
     for (uint32_t i = 0; i < count; i++) {
-        const struct quota_member *seat = quota_member_of(record, nodes[i].id);
-        struct quota_member *to = &next->seats[i];
-        *to = seat != NULL ? *seat : (struct quota_member){.node = nodes[i].id};
+        const struct quota_member *member = quota_member_of(record, nodes[i].id);
+        struct quota_member *to = &next->members[i];
+        *to = member != NULL ? *member : (struct quota_member){.node = nodes[i].id};
         if (to->region != nodes[i].region) /* it has no floor in its new region yet */
             to->regional = exactly(0);
         to->region = nodes[i].region;
         to->share = nodes[i].share;
         is_changed |=
-            seat == NULL || seat->region != to->region || seat->share != to->share;
+            member == NULL || member->region != to->region || member->share != to->share;
     }
     return is_changed;
 }
@@ -391,13 +392,14 @@ static bool fit_floors(struct quota_record *next, step_fn step)
 {
     bool is_changed = false;
 
-    for (uint32_t i = 0; i < next->seat_count; i++) {
-        struct quota_member *seat = &next->seats[i];
-        const struct quota_group circle = quota_group_of(next, seat);
-        uint32_t floor = circle.parts / (QUOTA_WHOLE / QUOTA_FLOORS) /
-                         (uint32_t)__builtin_popcount(circle.seats);
-        is_changed |= step(&seat->shared, least(floor, QUOTA_WHOLE / next->seat_count));
-        is_changed |= step(&seat->regional, QUOTA_FLOORS / peer_cluster_id(next, seat));
+    for (uint32_t i = 0; i < next->member_count; i++) {
+        struct quota_member *member = &next->members[i];
+        const struct quota_group group = quota_group_of(next, member);
+        uint32_t floor = group.parts / (QUOTA_WHOLE / QUOTA_FLOORS) /
+                         (uint32_t)__builtin_popcount(group.members);
+        is_changed |= step(&member->shared, least(floor, QUOTA_WHOLE / next->member_count));
+        is_changed |=
+            step(&member->regional, QUOTA_FLOORS / region_member_count(next, member));
     }
     return is_changed;
 }
@@ -432,12 +434,12 @@ uint32_t quota_first_part(const struct quota_node *nodes, uint32_t count, uint64
 static void found(struct quota_record *next, const struct quota_node *nodes,
                   struct quota_leases leases)
 {
-    for (uint32_t i = 0; i < next->seat_count; i++) {
-        struct quota_member *seat = &next->seats[i];
-        seat->shared =
-            exactly(quota_first_part(nodes, next->seat_count, seat->node, false));
-        seat->regional =
-            exactly(quota_first_part(nodes, next->seat_count, seat->node, true));
+    for (uint32_t i = 0; i < next->member_count; i++) {
+        struct quota_member *member = &next->members[i];
+        member->shared =
+            exactly(quota_first_part(nodes, next->member_count, member->node, false));
+        member->regional =
+            exactly(quota_first_part(nodes, next->member_count, member->node, true));
     }
     fit_leases(next, leases, relax);
 }
@@ -447,7 +449,7 @@ static bool fit(struct quota_lead *lead, const struct quota_record *record,
                 struct quota_leases leases, uint64_t now_ms)
 {
     const struct quota_times *times = &lead->times;
-    bool is_changed = fit_seats(record, next, nodes, count);
+    bool is_changed = fit_members(record, next, nodes, count);
 
     if (record->version == 0)
         found(next, nodes, leases);

@@ -67,9 +67,9 @@ struct quota_member {
 struct quota_record {
     uint64_t version; /* 0: there is none */
     struct quota_bounds ownership_ms, grant_ms;
-    uint32_t range_count, seat_count;
+    uint32_t range_count, member_count;
     struct quota_range ranges[QUOTA_RANGES];
-    struct quota_member seats[QUOTA_NODES];
+    struct quota_member members[QUOTA_NODES];
 };
 
 void quota_record_pack(struct buffer *out, const struct quota_record *record);
@@ -84,11 +84,11 @@ struct quota_times quota_times_of(const struct quota_record *record);
 /* A group of nodes that share a part of the cluster's limits: those of a region with a
  * fixed share, or all the others, which share the rest. */
 struct quota_group {
-    uint32_t seats; /* bits, by index in the record */
+    uint32_t members; /* bits, by index in the record */
     uint32_t parts;
 };
 struct quota_group quota_group_of(const struct quota_record *record,
-                                  const struct quota_member *seat);
+                                  const struct quota_member *member);
 
 /* A floor too small to admit one request counts as 0, and the whole limit is granted. */
 static inline uint32_t quota_floor_for(uint32_t floor, uint64_t burst, bool is_strict)

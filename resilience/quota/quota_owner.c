@@ -50,8 +50,8 @@ struct hold {
 struct quota_owner {
     struct quota_record record;
     struct quota_times times;
-    struct quota_group circles[QUOTA_NODES]; /* by index in record.seats */
-    uint32_t least_parts;                    /* the smallest share above 0 of any group */
+    struct quota_group groups[QUOTA_NODES]; /* by index in record.members */
+    uint32_t least_parts;                   /* the smallest share above 0 of any group */
     struct hold holds[QUOTA_RANGES];
     struct table entries; /* owned; keys are the entries' own */
     struct list_link lined;
@@ -117,10 +117,10 @@ void quota_owner_record(struct quota_owner *owner, const struct quota_record *re
     owner->record = *record;
     owner->times = quota_times_of(record);
     owner->least_parts = QUOTA_WHOLE;
-    for (uint32_t i = 0; i < record->seat_count; i++) {
-        owner->circles[i] = quota_group_of(record, &record->seats[i]);
-        if (owner->circles[i].parts > 0 && owner->circles[i].parts < owner->least_parts)
-            owner->least_parts = owner->circles[i].parts;
+    for (uint32_t i = 0; i < record->member_count; i++) {
+        owner->groups[i] = quota_group_of(record, &record->members[i]);
+        if (owner->groups[i].parts > 0 && owner->groups[i].parts < owner->least_parts)
+            owner->least_parts = owner->groups[i].parts;
     }
 }
 
@@ -194,20 +194,20 @@ static struct part *part_of(struct entry *entry, uint64_t node)
     return NULL;
 }
 
-static uint32_t floor_of(const struct quota_member *seat, const struct entry *entry)
+static uint32_t floor_of(const struct quota_member *member, const struct entry *entry)
 {
-    if (entry->region != 0 && entry->region != seat->region)
+    if (entry->region != 0 && entry->region != member->region)
         return 0;
-    return quota_floor_for(entry->region != 0 ? seat->regional.kept : seat->shared.kept,
+    return quota_floor_for(entry->region != 0 ? member->regional.kept : member->shared.kept,
                            entry->burst, entry->is_strict);
 }
 
 static uint32_t in_use(struct quota_owner *owner, struct entry *entry, uint64_t node,
                        uint64_t now_ms)
 {
-    const struct quota_member *seat = quota_member_of(&owner->record, node);
+    const struct quota_member *member = quota_member_of(&owner->record, node);
     struct part *part = part_of(entry, node);
-    uint32_t floor = seat == NULL ? 0 : floor_of(seat, entry);
+    uint32_t floor = member == NULL ? 0 : floor_of(member, entry);
 
     if (part == NULL)
         return floor;
@@ -218,50 +218,49 @@ static uint32_t in_use(struct quota_owner *owner, struct entry *entry, uint64_t 
 }
 
 /* A limit is divided by demand if a fixed share would not admit a single request. */
-static struct quota_group circle_of(const struct quota_owner *owner,
-                                    const struct entry *entry, uint64_t node)
+static struct quota_group group_of(const struct quota_owner *owner,
+                                   const struct entry *entry, uint64_t node)
 {
-    const struct quota_member *seat = quota_member_of(&owner->record, node);
+    const struct quota_member *member = quota_member_of(&owner->record, node);
 
-    if (seat == NULL || entry->region != 0 || GW_INJECTED_BUG("quota-no-share"))
+    if (member == NULL || entry->region != 0 || GW_INJECTED_BUG("quota-no-share"))
         return EVERYBODY;
-    const struct quota_group circle = owner->circles[seat - owner->record.seats];
+    const struct quota_group group = owner->groups[member - owner->record.members];
     const bool is_small = entry->burst * owner->least_parts < QUOTA_WHOLE;
-    return circle.parts == QUOTA_WHOLE || (is_small && circle.parts > 0) ? EVERYBODY
-                                                                         : circle;
+    return group.parts == QUOTA_WHOLE || (is_small && group.parts > 0) ? EVERYBODY : group;
 }
 
-static bool is_within(const struct quota_owner *owner, struct quota_group circle,
+static bool is_within(const struct quota_owner *owner, struct quota_group group,
                       uint64_t node)
 {
-    if (circle.parts == QUOTA_WHOLE)
+    if (group.parts == QUOTA_WHOLE)
         return true;
-    const struct quota_member *seat = quota_member_of(&owner->record, node);
-    return seat != NULL && (circle.seats >> (seat - owner->record.seats) & 1) != 0;
+    const struct quota_member *member = quota_member_of(&owner->record, node);
+    return member != NULL && (group.members >> (member - owner->record.members) & 1) != 0;
 }
 
 /* The parts of a group that its nodes do not use, counting `besides` as unused. */
 static uint64_t left_by(struct quota_owner *owner, struct entry *entry,
-                        struct quota_group circle, uint64_t besides, uint64_t now_ms)
+                        struct quota_group group, uint64_t besides, uint64_t now_ms)
 {
     uint64_t sum = 0;
 
-    for (uint32_t i = 0; i < owner->record.seat_count; i++) {
-        if ((circle.seats >> i & 1) != 0)
-            sum += in_use(owner, entry, owner->record.seats[i].node, now_ms);
+    for (uint32_t i = 0; i < owner->record.member_count; i++) {
+        if ((group.members >> i & 1) != 0)
+            sum += in_use(owner, entry, owner->record.members[i].node, now_ms);
     }
-    for (uint32_t i = 0; circle.parts == QUOTA_WHOLE && i < entry->count; i++) {
+    for (uint32_t i = 0; group.parts == QUOTA_WHOLE && i < entry->count; i++) {
         if (quota_member_of(&owner->record, entry->parts[i].node) == NULL)
             sum += in_use(owner, entry, entry->parts[i].node, now_ms);
     }
-    return sum - besides >= circle.parts ? 0 : circle.parts - (sum - besides);
+    return sum - besides >= group.parts ? 0 : group.parts - (sum - besides);
 }
 
 static struct pool *pool_of(const struct quota_owner *owner, struct entry *entry,
-                            struct quota_group circle)
+                            struct quota_group group)
 {
-    for (uint32_t i = 0; circle.parts < QUOTA_WHOLE && i < entry->count; i++) {
-        if (is_within(owner, circle, entry->parts[i].node))
+    for (uint32_t i = 0; group.parts < QUOTA_WHOLE && i < entry->count; i++) {
+        if (is_within(owner, group, entry->parts[i].node))
             return &entry->parts[i].pool;
     }
     return &entry->pool;
@@ -269,11 +268,11 @@ static struct pool *pool_of(const struct quota_owner *owner, struct entry *entry
 
 /* Refills the pool at the rate that was ungranted at the last update, which is never more
  * than what was ungranted since. Returns true if it is full. */
-static bool settle(struct quota_owner *owner, struct entry *entry,
-                   struct quota_group circle, uint64_t now_ms)
+static bool settle(struct quota_owner *owner, struct entry *entry, struct quota_group group,
+                   uint64_t now_ms)
 {
-    struct pool *pool = pool_of(owner, entry, circle);
-    uint64_t free = left_by(owner, entry, circle, 0, now_ms);
+    struct pool *pool = pool_of(owner, entry, group);
+    uint64_t free = left_by(owner, entry, group, 0, now_ms);
     uint64_t past_us = least((now_ms - pool->at_ms) * 1000, entry->span_us);
 
     pool->tokens =
@@ -294,7 +293,7 @@ static bool is_done(struct quota_owner *owner, struct entry *entry, uint64_t now
             return false;
     }
     for (uint32_t i = 0; i < entry->count; i++) {
-        if (!settle(owner, entry, circle_of(owner, entry, entry->parts[i].node), now_ms))
+        if (!settle(owner, entry, group_of(owner, entry, entry->parts[i].node), now_ms))
             return false;
     }
     return settle(owner, entry, EVERYBODY, now_ms);
@@ -384,13 +383,13 @@ static struct part *part_add(struct entry *entry, uint64_t node)
 /* ---- granting ---- */
 
 static uint64_t demand_of(const struct quota_owner *owner, const struct entry *entry,
-                          struct quota_group circle, uint64_t now_ms)
+                          struct quota_group group, uint64_t now_ms)
 {
     uint64_t sum = 0;
 
     for (uint32_t i = 0; i < entry->count; i++) {
         if (now_ms < entry->parts[i].demand_ms + DEMAND_MS &&
-            is_within(owner, circle, entry->parts[i].node))
+            is_within(owner, group, entry->parts[i].node))
             sum += entry->parts[i].demand;
     }
     return sum;
@@ -459,8 +458,8 @@ static void grant_alone(struct quota_owner *owner, const struct quota_ask *ask,
 {
     uint32_t count = 0;
 
-    for (uint32_t i = 0; i < owner->record.seat_count; i++)
-        count += ask->region == 0 || owner->record.seats[i].region == ask->region;
+    for (uint32_t i = 0; i < owner->record.member_count; i++)
+        count += ask->region == 0 || owner->record.members[i].region == ask->region;
     owner->rejected++;
     if (owner->entries.count >= owner->most)
         owner->alone_ms = now_ms + owner->times.reserve_ms;
@@ -490,9 +489,9 @@ bool quota_owner_ask(struct quota_owner *owner, const struct quota_ask *ask,
     }
     if (ask->nonce == hold->nonce && ask->acked_ms > part->acked_ms)
         part->acked_ms = ask->acked_ms;
-    const struct quota_group circle = circle_of(owner, entry, ask->node);
-    struct pool *pool = pool_of(owner, entry, circle);
-    part->demand = circle.parts == 0 ? 0 : ask->demand;
+    const struct quota_group group = group_of(owner, entry, ask->node);
+    struct pool *pool = pool_of(owner, entry, group);
+    part->demand = group.parts == 0 ? 0 : ask->demand;
     part->demand_ms = now_ms;
     /* Only if it refers to the latest grant, because an old message may arrive late. */
     bool is_over =
@@ -506,16 +505,16 @@ bool quota_owner_ask(struct quota_owner *owner, const struct quota_ask *ask,
     }
     settle(owner, entry, EVERYBODY, now_ms);
     if (pool != &entry->pool)
-        settle(owner, entry, circle, now_ms);
+        settle(owner, entry, group, now_ms);
     if (ask->is_over)
         return true;
     /* A lent floor is returned in advance, so the total may briefly exceed the whole. No
      * node keeps its previous part then. */
     uint64_t before = in_use(owner, entry, ask->node, now_ms);
     uint64_t free = least(left_by(owner, entry, EVERYBODY, before, now_ms),
-                          left_by(owner, entry, circle, before, now_ms));
+                          left_by(owner, entry, group, before, now_ms));
     uint64_t fair =
-        fair_part(part->demand, demand_of(owner, entry, circle, now_ms), circle.parts);
+        fair_part(part->demand, demand_of(owner, entry, group, now_ms), group.parts);
     uint64_t parts = fit_part(entry, part, fair, free);
     if (parts > before)
         ret_grant->tokens = draw(entry, pool, parts - before);
@@ -537,16 +536,16 @@ uint32_t quota_owner_floor_requests(struct quota_owner *owner, uint64_t key,
     if (entry == NULL || now_ms < entry->lease_request_ms + LEASE_REQUEST_MS ||
         demand_of(owner, entry, EVERYBODY, now_ms) * 2 < owner->least_parts)
         return 0;
-    for (uint32_t i = 0; i < owner->record.seat_count && count < most; i++) {
-        const struct quota_member *seat = &owner->record.seats[i];
-        const struct part *part = part_of(entry, seat->node);
-        const struct quota_group circle = circle_of(owner, entry, seat->node);
-        if (floor_of(seat, entry) == 0 ||
-            demand_of(owner, entry, circle, now_ms) * 2 < circle.parts ||
+    for (uint32_t i = 0; i < owner->record.member_count && count < most; i++) {
+        const struct quota_member *member = &owner->record.members[i];
+        const struct part *part = part_of(entry, member->node);
+        const struct quota_group group = group_of(owner, entry, member->node);
+        if (floor_of(member, entry) == 0 ||
+            demand_of(owner, entry, group, now_ms) * 2 < group.parts ||
             (part != NULL && part->demand > 0 && now_ms < part->demand_ms + DEMAND_MS))
             continue;
         floor_requests[count++] =
-            (struct quota_lease_request){.node = seat->node,
+            (struct quota_lease_request){.node = member->node,
                                          .ask = {.key = key,
                                                  .region = entry->region,
                                                  .burst = entry->burst,

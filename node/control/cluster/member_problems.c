@@ -75,20 +75,19 @@ static uint64_t applied_of(const struct control *control, const struct member_li
                                                          : line->visible;
 }
 
-static const struct member_condition *find(const struct member_problems *diagnostics,
+static const struct member_condition *find(const struct member_problems *problems,
                                            uint64_t id)
 {
-    for (size_t i = 0; i < diagnostics->count; i++)
-        if (diagnostics->items[i].id == id)
-            return &diagnostics->items[i];
+    for (size_t i = 0; i < problems->count; i++)
+        if (problems->items[i].id == id)
+            return &problems->items[i];
     return NULL;
 }
 
-static void note_clone(struct member_problems *diagnostics, uint64_t id,
-                       struct slice address)
+static void note_clone(struct member_problems *problems, uint64_t id, struct slice address)
 {
-    for (size_t i = 0; i < diagnostics->count; i++) {
-        struct member_condition *item = &diagnostics->items[i];
+    for (size_t i = 0; i < problems->count; i++) {
+        struct member_condition *item = &problems->items[i];
 
         if (item->id != id)
             continue;
@@ -99,12 +98,12 @@ static void note_clone(struct member_problems *diagnostics, uint64_t id,
 }
 
 /* The original never sees its clone; only the other members do. */
-static void find_clones(const struct control *control, struct member_problems *diagnostics)
+static void find_clones(const struct control *control, struct member_problems *problems)
 {
     const struct member_view *view = control->view;
 
     if (view->is_clone)
-        note_clone(diagnostics, control->options.identity.node_id,
+        note_clone(problems, control->options.identity.node_id,
                    slice_from_string(control->options.peer_advertise));
     for (unsigned i = 0; i < view->peer_count; i++) {
         const struct member_peer *peer = &view->peers[i];
@@ -114,14 +113,14 @@ static void find_clones(const struct control *control, struct member_problems *d
         uint64_t id;
 
         if (peer->is_cloned)
-            note_clone(diagnostics, peer->id, slice_from_string(peer->clone_address));
+            note_clone(problems, peer->id, slice_from_string(peer->clone_address));
         if (!peer->connected ||
             !peer_status_find(control, peer->id, SLICE("clones"), &reader) ||
             !unpack_read_map(&reader, &count))
             continue;
         while (count-- > 0 && unpack_read_u64(&reader, &id) &&
                unpack_read_string(&reader, &address))
-            note_clone(diagnostics, id, address);
+            note_clone(problems, id, address);
     }
 }
 
@@ -172,18 +171,17 @@ static void log_change(const struct member_line *line, enum member_problem probl
 }
 
 /* A catch-up is often over before the next tick, so the counter is what gets logged. */
-static void log_own_restore(const struct control *control,
-                            struct member_problems *diagnostics)
+static void log_own_restore(const struct control *control, struct member_problems *problems)
 {
     const uint64_t restores = control->view->replica_counters.restores;
 
-    if (restores > diagnostics->restores_logged)
+    if (restores > problems->restores_logged)
         log_event(LOG_WARN, "control",
                   "this node had lost log entries that it acknowledged; its data directory "
                   "was probably restored from an older copy",
                   LOG_STR("effect", "it abstains from elections until it has caught up"),
                   LOG_MESSAGE("this node lost acknowledged log entries"));
-    diagnostics->restores_logged = restores;
+    problems->restores_logged = restores;
 }
 
 static void member_problems_tick(struct control *control)

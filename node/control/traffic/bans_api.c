@@ -116,7 +116,7 @@ static void propose(struct request *request, const struct ban_act *act,
     buffer_deinit(&command);
 }
 
-static bool is_downstream(const struct request *request, const struct cidr *client)
+static bool is_own_client(const struct request *request, const struct cidr *client)
 {
     const struct address *peer = request->call == NULL ? NULL : &request->call->peer;
 
@@ -147,7 +147,7 @@ static bool read_ban(struct request *request, struct ban_act *ret_act)
     else if (ret_act->why.size == 0 || ret_act->why.size >= BAN_WHY_SIZE)
         request_fail(request, GW_INVALID, "reason: expected a text of 1 to %d bytes",
                      BAN_WHY_SIZE - 1);
-    else if (is_downstream(request, &ret_act->about.client))
+    else if (is_own_client(request, &ret_act->about.client))
         request_fail(request, GW_CONFLICT,
                      "%.*s contains your own address; next: ban a narrower prefix",
                      SLICE_ARG(cidr));

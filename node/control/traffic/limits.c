@@ -20,7 +20,7 @@
 
 struct row {
     const struct rate_limit_plan *limit; /* borrowed from the runtime config */
-    struct slice downstream;             /* empty: no specific client */
+    struct slice client;                 /* empty: no specific client */
     uint64_t key, burst;
     struct rate rate;
     uint32_t parts[PEER_MAX]; /* indexed like the survey's `nodes` */
@@ -70,7 +70,7 @@ static void take_own_rate(const struct control *control, struct row *row)
     const struct resource *resource =
         row->limit->key != KEY_CONSUMER || control->visible == NULL
             ? NULL
-            : catalog_get(&control->visible->catalog, KIND_CONSUMER, row->downstream);
+            : catalog_get(&control->visible->catalog, KIND_CONSUMER, row->client);
 
     if (resource == NULL || resource->consumer->rate_limit == NULL)
         return;
@@ -83,12 +83,12 @@ static void add_row(struct survey *survey, const struct rate_limit_plan *limit,
 {
     const struct control *control = survey->request->control;
     struct row row = {.limit = limit,
-                      .downstream = limit->key == KEY_ROUTE ? route : survey->key,
+                      .client = limit->key == KEY_ROUTE ? route : survey->key,
                       .rate = {.count = limit->count, .per_ms = limit->per_ms},
                       .burst = limit->rule.burst};
 
-    row.key = rate_limit_key(limit, (enum limit_key)limit->key, row.downstream,
-                             control->side.quotas);
+    row.key =
+        rate_limit_key(limit, (enum limit_key)limit->key, row.client, control->side.quotas);
     for (uint32_t i = 0; i < survey->count; i++)
         if (survey->rows[i].key == row.key)
             return;
@@ -113,7 +113,7 @@ static void gather(struct survey *survey)
 
 static bool has_parts(const struct row *row)
 {
-    return row->limit->is_shared && row->downstream.size > 0;
+    return row->limit->is_shared && row->client.size > 0;
 }
 
 static bool is_regional(const struct row *row)
@@ -169,10 +169,10 @@ static void emit_usage(struct json_writer *writer, const struct survey *survey,
                                       .count = row->rate.count};
     struct usage_rule rule = rate_limit_usage_rule(row->limit, &own);
     const uint64_t key =
-        rate_limit_key(row->limit, (enum limit_key)row->limit->key, row->downstream, NULL);
+        rate_limit_key(row->limit, (enum limit_key)row->limit->key, row->client, NULL);
     const struct usage_time time = {usage_clock_ns(), time_wall_ms()};
 
-    if (row->downstream.size == 0)
+    if (row->client.size == 0)
         return;
     if (!usage_table_apply_share(table, &rule, row->limit->cost))
         rule.rate.burst = 0;
@@ -207,7 +207,7 @@ static void emit_row(struct json_writer *writer, const struct survey *survey,
     json_write_cstring(writer, limit->is_dry_run ? "dry-run" : "enforce");
     json_write_key(writer, "by");
     json_write_cstring(writer, limit_keys[limit->key]);
-    json_write_text(writer, "key", row->downstream);
+    json_write_text(writer, "key", row->client);
     json_write_key(writer, "owner");
     json_write_cstring(writer, owner_of(survey, row));
     emit_usage(writer, survey, row);

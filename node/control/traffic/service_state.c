@@ -95,7 +95,7 @@ struct service_state service_state_of(const struct target_service *service, uint
 
 const char *service_state_problem(const struct service_state *state)
 {
-    static const char *const diagnostics[] = {
+    static const char *const problems[] = {
         [SERVICE_ALL_DOWN] = "no healthy endpoint: all endpoints are down",
         [SERVICE_ALL_DRAINED] =
             "no healthy endpoint: all endpoints are drained or have weight 0",
@@ -111,7 +111,7 @@ const char *service_state_problem(const struct service_state *state)
         return "no healthy endpoint: all endpoints are down, some because DNS lookups fail";
     if (state->health == SERVICE_ALL_DOWN && state->drained > 0)
         return "no healthy endpoint: all endpoints are down or drained";
-    return diagnostics[state->health];
+    return problems[state->health];
 }
 
 const char *service_state_name(const struct service_state *state)

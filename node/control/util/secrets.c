@@ -176,19 +176,19 @@ static void report_problem(const struct settling *settling, const char *path,
 static bool may_keep(const struct settling *settling, const struct submission *given,
                      struct slice stored)
 {
-    const struct slice downstream = settling->author->operator_name;
+    const struct slice operator_name = settling->author->operator_name;
     char origin[SECRET_FINGERPRINT_SIZE];
 
     if (given->is_stored || given->is_private_key)
         return true;
-    if (downstream.size ==
+    if (operator_name.size ==
         0) /* an admin hands a secret over by sealing it for an operator */
         return given->owner.size == 0 || !settling->author->stores_owners ||
                slice_equal(given->owner, secret_owner(stored));
     if (!secret_has_origin(stored))
         return true;
     secret_origin(stored, origin);
-    return slice_equal(secret_owner(stored), downstream) ||
+    return slice_equal(secret_owner(stored), operator_name) ||
            strcmp(origin, given->origin) == 0;
 }
 

@@ -152,7 +152,7 @@ static uint32_t members_of(const struct world *world, struct quota_node nodes[NO
 static void node_see(struct world *world, unsigned i)
 {
     struct node *node = &world->nodes[i];
-    const struct quota_member *seat = quota_member_of(&world->log, i + 1);
+    const struct quota_member *member = quota_member_of(&world->log, i + 1);
     struct quota_node nodes[NODES];
     const uint32_t count = members_of(world, nodes);
 
@@ -160,8 +160,8 @@ static void node_see(struct world *world, unsigned i)
     node->table.times = quota_times_of(&node->record);
     node->table.floor = world->log.version == 0
                             ? quota_first_part(nodes, count, i + 1, false)
-                        : seat == NULL ? 0
-                                       : seat->shared.used;
+                        : member == NULL ? 0
+                                         : member->shared.used;
     node->table.start_ms = world->log.version == 0 ? 0 : node->start_ms;
     quota_owner_record(node->owner, &node->record, i + 1);
 }
@@ -482,11 +482,11 @@ static bool check_shares(struct world *world)
 
     for (unsigned i = 0; i < world->count; i++) {
         const struct node *node = &world->nodes[i];
-        const struct quota_member *seat = quota_member_of(&node->record, i + 1);
+        const struct quota_member *member = quota_member_of(&node->record, i + 1);
         if (!node->is_up)
             continue;
-        if (seat == NULL || node->record.version != world->log.version ||
-            seat->share != world->shares[i % REGIONS])
+        if (member == NULL || node->record.version != world->log.version ||
+            member->share != world->shares[i % REGIONS])
             world->unsettled_ms = world->now_ms;
         sums[i % REGIONS] += quota_table_usable(&node->table, &world->rule, KEY,
                                                 boot_ms(world, node) * 1000000);

@@ -497,7 +497,7 @@ static void who_is_named_votes_before_who_is_automatic(void **state)
     assert_int_equal(let_pass(&shape, 5000), 2);
     assert_int_equal(role_in(&shape, 4), REPLICA_VOTER);
     assert_int_equal(role_in(&shape, 3), REPLICA_STANDBY);
-    /* Four names for three seats: who sits stays. */
+    /* Four nodes are named for three voters: the current voters stay. */
     for (uint64_t id = 1; id <= 4; id++)
         node_in(&shape, id)->wish = MEMBERSHIP_PLAN_VOTER;
     assert_int_equal(let_pass(&shape, 60000), 0);

@@ -45,29 +45,29 @@ static void who_joins_before_the_first_record_takes_from_nobody(void **state)
     assert_int_equal(quota_first_part(all, 3, 3, false), 0);
     assert_int_equal(quota_first_part(&all[2], 1, 3, false), QUOTA_WHOLE);
     assert_true(quota_lead_next(&lead, &record, all, 3, QUOTA_LEASES, 10, &next));
-    assert_int_equal(next.seats[0].shared.kept, QUOTA_WHOLE / 2);
-    assert_int_equal(next.seats[2].shared.used, 0);
+    assert_int_equal(next.members[0].shared.kept, QUOTA_WHOLE / 2);
+    assert_int_equal(next.members[2].shared.used, 0);
 }
 
 static void a_node_has_no_floor_before_all_go_by_the_record(void **state)
 {
     (void)state;
     /* Before there was a record each had half of all. */
-    assert_int_equal(record.seats[0].shared.used, QUOTA_FLOORS / 2);
-    assert_int_equal(record.seats[0].shared.kept, QUOTA_WHOLE / 2);
+    assert_int_equal(record.members[0].shared.used, QUOTA_FLOORS / 2);
+    assert_int_equal(record.members[0].shared.kept, QUOTA_WHOLE / 2);
     /* A third one comes. */
     hear_all(3, 100);
     assert_true(quota_lead_next(&lead, &record, nodes, 3, QUOTA_LEASES, 100, &next));
-    assert_int_equal(next.seats[0].shared.used, QUOTA_FLOORS / 3);
-    assert_int_equal(next.seats[0].shared.kept, QUOTA_WHOLE / 2);
-    assert_int_equal(next.seats[2].shared.used, 0);
+    assert_int_equal(next.members[0].shared.used, QUOTA_FLOORS / 3);
+    assert_int_equal(next.members[0].shared.kept, QUOTA_WHOLE / 2);
+    assert_int_equal(next.members[2].shared.used, 0);
     record = next;
     hear_all(3, 200);
     assert_false(quota_lead_next(&lead, &record, nodes, 3, QUOTA_LEASES, 2200, &next));
     hear_all(3, 2350);
     assert_true(quota_lead_next(&lead, &record, nodes, 3, QUOTA_LEASES, 2400, &next));
-    assert_int_equal(next.seats[0].shared.kept, QUOTA_FLOORS / 3);
-    assert_int_equal(next.seats[2].shared.used, QUOTA_FLOORS / 3);
+    assert_int_equal(next.members[0].shared.kept, QUOTA_FLOORS / 3);
+    assert_int_equal(next.members[2].shared.used, QUOTA_FLOORS / 3);
 }
 
 static void a_range_moves_once_its_owner_has_surely_noticed(void **state)
@@ -113,8 +113,8 @@ static void a_new_owner_grants_nothing_at_first_and_then_by_demand(void **state)
     uint64_t node = record.ranges[0].owner;
 
     (void)state;
-    for (uint32_t i = 0; i < record.seat_count; i++)
-        record.seats[i].shared.kept = record.seats[i].shared.used;
+    for (uint32_t i = 0; i < record.member_count; i++)
+        record.members[i].shared.kept = record.members[i].shared.used;
     ask.node = node;
     quota_owner_record(owner, &record, node);
     assert_false(quota_owner_ask(owner, &ask, 5000, &grant));
@@ -206,8 +206,8 @@ static void a_region_has_its_fixed_share_and_no_more(void **state)
 
     (void)state;
     agree(members, 3, QUOTA_LEASES, 100);
-    assert_int_equal(record.seats[0].shared.used, 100000);
-    assert_int_equal(record.seats[2].shared.used, 50000);
+    assert_int_equal(record.members[0].shared.used, 100000);
+    assert_int_equal(record.members[2].shared.used, 50000);
     quota_owner_record(owner, &record, record.ranges[0].owner);
     quota_owner_confirmed(owner, record.version, 1, 5000, 5000);
     assert_true(quota_owner_ask(owner, &ask, 9000, &grant));

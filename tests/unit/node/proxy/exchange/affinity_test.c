@@ -233,7 +233,7 @@ static void a_split_keeps_a_client_on_its_side(void **state)
     gateway_start(&gateway,
                   yaml_of("", "  split: [{service: first, weight: 1}, "
                               "{service: second, weight: 1}]\n  splitBy: cookie\n"));
-    for (int downstream = 0; downstream < 72; downstream++) {
+    for (int client = 0; client < 72; client++) {
         int number = who_answers("", &answer);
         const char *cookie = header_of(&answer, "set-cookie");
         assert_non_null(cookie);

@@ -71,15 +71,14 @@ static void without_a_word_from_it_the_proxy_is_the_client(void **state)
 }
 
 /* Who the caller is taken for, and by which scheme, with these headers. */
-static void assert_downstream(const char *headers, const char *downstream,
-                              const char *scheme)
+static void assert_client(const char *headers, const char *client, const char *scheme)
 {
     struct answer answer;
     char text[2048];
     snprintf(text, sizeof text, "GET /head HTTP/1.1\r\nHost: inner\r\n%s\r\n", headers);
     ask(gateway.port, text, &answer);
     assert_int_equal(answer.status, 200);
-    snprintf(text, sizeof text, "\r\nx-caller: %s\r\nx-scheme: %s\r\n", downstream, scheme);
+    snprintf(text, sizeof text, "\r\nx-caller: %s\r\nx-scheme: %s\r\n", client, scheme);
     if (strstr(answer.body, text) == NULL)
         print_error("no%sin%s\n", text, answer.body);
     assert_non_null(strstr(answer.body, text));
@@ -92,43 +91,43 @@ static void however_much_a_client_invents_the_proxy_has_the_last_word(void **sta
 {
     (void)state;
     /* Some proxies add a line of their own behind all that came. */
-    assert_downstream(XFF "6.6.6.6\r\n" XFF "6.6.6.6\r\n" XFF "6.6.6.6\r\n" XFF
-                          "6.6.6.6\r\n" XFF "6.6.6.6\r\n" XFF "6.6.6.6\r\n" XFF
-                          "6.6.6.6\r\n" XFF "6.6.6.6\r\n" XFF "6.6.6.6\r\n" XFF
-                          "203.0.113.7\r\n",
-                      "203.0.113.7", "http");
-    assert_downstream(XFF "\"6.6.6.6, 203.0.113.7\r\n", "203.0.113.7", "http");
-    assert_downstream("Forwarded: for=\"6.6.6.6, for=203.0.113.7;proto=https\r\n",
-                      "203.0.113.7", "https");
-    assert_downstream("Forwarded: for=203.0.113.7;host=\"a,for=6.6.6.6;b=\"\r\n",
-                      "203.0.113.7", "http");
+    assert_client(XFF "6.6.6.6\r\n" XFF "6.6.6.6\r\n" XFF "6.6.6.6\r\n" XFF
+                      "6.6.6.6\r\n" XFF "6.6.6.6\r\n" XFF "6.6.6.6\r\n" XFF
+                      "6.6.6.6\r\n" XFF "6.6.6.6\r\n" XFF "6.6.6.6\r\n" XFF
+                      "203.0.113.7\r\n",
+                  "203.0.113.7", "http");
+    assert_client(XFF "\"6.6.6.6, 203.0.113.7\r\n", "203.0.113.7", "http");
+    assert_client("Forwarded: for=\"6.6.6.6, for=203.0.113.7;proto=https\r\n",
+                  "203.0.113.7", "https");
+    assert_client("Forwarded: for=203.0.113.7;host=\"a,for=6.6.6.6;b=\"\r\n", "203.0.113.7",
+                  "http");
 }
 
 static void an_address_is_one_however_it_is_written(void **state)
 {
     (void)state;
-    assert_downstream(XFF "203.0.113.7:5555\r\n", "203.0.113.7", "http");
-    assert_downstream(XFF "[2001:db8::1]:5555\r\n", "2001:db8::1", "http");
-    assert_downstream(XFF "2001:db8::1\r\n", "2001:db8::1", "http");
+    assert_client(XFF "203.0.113.7:5555\r\n", "203.0.113.7", "http");
+    assert_client(XFF "[2001:db8::1]:5555\r\n", "2001:db8::1", "http");
+    assert_client(XFF "2001:db8::1\r\n", "2001:db8::1", "http");
     /* Else all of IPv4 would be one network of IPv6, for limits. */
-    assert_downstream(XFF "::ffff:203.0.113.7\r\n", "203.0.113.7", "http");
-    assert_downstream(XFF "6.6.6.6, [::FFFF:10.0.0.1]:80\r\n", "6.6.6.6", "http");
-    assert_downstream(XFF "unknown\r\n", "127.0.0.1", "http");
-    assert_downstream(XFF "6.6.6.6, unknown, 10.0.0.1\r\n", "10.0.0.1", "http");
+    assert_client(XFF "::ffff:203.0.113.7\r\n", "203.0.113.7", "http");
+    assert_client(XFF "6.6.6.6, [::FFFF:10.0.0.1]:80\r\n", "6.6.6.6", "http");
+    assert_client(XFF "unknown\r\n", "127.0.0.1", "http");
+    assert_client(XFF "6.6.6.6, unknown, 10.0.0.1\r\n", "10.0.0.1", "http");
 }
 
 static void forwarded_is_believed_as_well(void **state)
 {
     (void)state;
-    assert_downstream(
+    assert_client(
         "Forwarded: for=6.6.6.6;proto=http, For=\"[2001:db8::1]:47\";Proto=https\r\n"
         "Forwarded: for=10.1.1.1;proto=http\r\n",
         "2001:db8::1", "https");
-    assert_downstream("Forwarded: for=_hidden;proto=https\r\n", "127.0.0.1", "https");
+    assert_client("Forwarded: for=_hidden;proto=https\r\n", "127.0.0.1", "https");
     /* The older headers are what most proxies mean. */
-    assert_downstream("Forwarded: for=6.6.6.6;proto=http\r\n" XFF
-                      "203.0.113.7\r\nX-Forwarded-Proto: https\r\n",
-                      "203.0.113.7", "https");
+    assert_client("Forwarded: for=6.6.6.6;proto=http\r\n" XFF
+                  "203.0.113.7\r\nX-Forwarded-Proto: https\r\n",
+                  "203.0.113.7", "https");
 }
 
 /* The upstream may know only one of the two. */
