@@ -9,7 +9,7 @@
 #include "http/h1_parse.h"
 
 #include "http/fields.h"
-#include "http/tolerant.h"
+#include "http/lenient_response.h"
 #include "http/uri.h"
 
 #define SPACES_MAX             16  /* in a row; bounds how often a request line is parsed */
@@ -435,7 +435,8 @@ static enum h1_result parse_response_lines(struct h1_parse *parse,
             return result;
         *parse = (struct h1_parse){.is_tolerant = true};
     }
-    result = tolerant_parse_lines(parse, message, slice_sub(data, 0, limits->head_bytes));
+    result = lenient_response_parse_lines(parse, message,
+                                          slice_sub(data, 0, limits->head_bytes));
     return result == H1_MORE && data.size >= limits->head_bytes ? H1_HEADER_TOO_LARGE
                                                                 : result;
 }
@@ -447,8 +448,8 @@ static bool read_response_framing(struct http_message *message, bool has_body,
 {
     if (read_framing(message, ret_chunked) != H1_DONE) {
         message->is_irregular = true;
-        const bool is_length_valid = tolerant_read_length(message);
-        if (has_body && (!tolerant_read_coding(message, ret_chunked) ||
+        const bool is_length_valid = lenient_response_read_length(message);
+        if (has_body && (!lenient_response_read_coding(message, ret_chunked) ||
                          (!*ret_chunked && !is_length_valid)))
             return false;
     }

@@ -1,6 +1,6 @@
 /* Parses HTTP/1 heads (RFC 9112). Requests are parsed strictly: the parser rejects what the
  * RFC calls invalid, and what implementations are known to read differently. Responses that
- * fail these rules fall back to tolerant.h.
+ * fail these rules fall back to lenient_response.h.
  *
  * Parsing is incremental and in place. When more bytes arrive, call again with all bytes
  * since the start of the head. They may have moved between calls; lines that were already

@@ -4,7 +4,7 @@
 #include "http/h2_head.h"
 
 #include "http/fields.h"
-#include "http/tolerant.h"
+#include "http/lenient_response.h"
 #include "http/uri.h"
 
 /* ---- fields in memory ---- */
@@ -304,9 +304,10 @@ enum h1_result h2_head_response(const struct h2_fields *fields,
         return H1_BAD;
     while (next(fields, &at, &field)) {
         /* Connection-specific fields are flagged hop-by-hop, and go no further. */
-        enum h1_result result = is_pseudo(&field)
-                                    ? H1_BAD
-                                    : tolerant_add_header(message, field.name, field.value);
+        enum h1_result result =
+            is_pseudo(&field)
+                ? H1_BAD
+                : lenient_response_add_header(message, field.name, field.value);
         if (result != H1_DONE)
             return result;
     }
@@ -314,8 +315,8 @@ enum h1_result h2_head_response(const struct h2_fields *fields,
         return has_body ? H1_DONE : H1_BAD;
     if (message->status == 204)
         return H1_DONE;
-    const bool is_length_valid =
-        message->first[HTTP_HEADER_CONTENT_LENGTH] == 0 || tolerant_read_length(message);
+    const bool is_length_valid = message->first[HTTP_HEADER_CONTENT_LENGTH] == 0 ||
+                                 lenient_response_read_length(message);
     if (method == HTTP_METHOD_HEAD || message->status == 304)
         return H1_DONE;
     return is_length_valid ? take_framing(message, has_body) : H1_BAD;

@@ -47,7 +47,7 @@ bool h2_fields_add(struct h2_fields *fields, struct slice name, struct slice val
 enum h1_result h2_head_request(const struct h2_fields *fields, struct http_message *message,
                                size_t target_bytes, bool has_body);
 /* `method` is the request's method. Interim responses are returned like any other. Fields
- * are read by the rules of tolerant.h. */
+ * are read by the rules of lenient_response.h. */
 enum h1_result h2_head_response(const struct h2_fields *fields,
                                 struct http_message *message, enum http_method method,
                                 bool has_body);

@@ -245,18 +245,18 @@ static enum result create(struct bootstrap *bootstrap, const struct arguments *a
         options.name = defaults_name(name);
     if (options.region == NULL)
         options.region = DEFAULTS_REGION;
-    options.request_file = bootstrap->claim.marker;
-    if (claim_begin(&bootstrap->claim, err) != GW_OK)
+    options.request_file = bootstrap->lock.marker;
+    if (data_dir_lock_begin(&bootstrap->lock, err) != GW_OK)
         return err->code;
     if (joins)
         join(arguments, options, &made, err);
     else if (check_ports(&options, err) == GW_OK)
         offline_init(&options, &made, err);
     if (err->code != GW_OK) {
-        claim_roll_back(&bootstrap->claim);
+        data_dir_lock_roll_back(&bootstrap->lock);
         return err->code;
     }
-    claim_commit(&bootstrap->claim);
+    data_dir_lock_commit(&bootstrap->lock);
     bootstrap->outcome = joins ? BOOTSTRAP_JOINED : BOOTSTRAP_FOUNDED;
     bootstrap->token_out = options.token_out;
     return GW_OK;
@@ -284,7 +284,7 @@ enum result bootstrap_run(struct bootstrap *bootstrap, const struct arguments *a
     char path[DIRECTORY_PATH];
     struct arena arena;
 
-    *bootstrap = (struct bootstrap){.claim = CLAIM_NONE};
+    *bootstrap = (struct bootstrap){.lock = DATA_DIR_LOCK_NONE};
     directory_path(&arguments->node, "identity", path);
     const bool has_identity = access(path, F_OK) == 0;
     if (!has_identity && !may_create && errno != EACCES)
@@ -292,19 +292,19 @@ enum result bootstrap_run(struct bootstrap *bootstrap, const struct arguments *a
     /* An existing node starts even where a directory cannot be locked: the store has a
      * lock of its own. */
     if (!is_hot_restart &&
-        claim_open(&bootstrap->claim, data_dir, may_create, err) != GW_OK &&
+        data_dir_lock_open(&bootstrap->lock, data_dir, may_create, err) != GW_OK &&
         (!has_identity || err->code == GW_LOCKED))
         return err->code;
     *err = ERROR_NONE;
     enum result result = identity_file_read(path, &identity, err);
     if (result == GW_OK) {
-        if (bootstrap->claim.fd >= 0)
-            claim_commit(&bootstrap->claim);
+        if (bootstrap->lock.fd >= 0)
+            data_dir_lock_commit(&bootstrap->lock);
         return check_existing(arguments, &identity, is_hot_restart, err);
     }
     if (result != GW_NOT_FOUND)
         return result;
-    if (!may_create || bootstrap->claim.fd < 0)
+    if (!may_create || bootstrap->lock.fd < 0)
         return fail_no_node(arguments, err);
     *err = ERROR_NONE;
     arena_init(&arena, 0, 0);
@@ -316,13 +316,13 @@ enum result bootstrap_run(struct bootstrap *bootstrap, const struct arguments *a
 void bootstrap_finish(struct bootstrap *bootstrap)
 {
     bootstrap->outcome = BOOTSTRAP_EXISTING;
-    claim_close(&bootstrap->claim);
+    data_dir_lock_close(&bootstrap->lock);
 }
 
 void bootstrap_abort(struct bootstrap *bootstrap)
 {
     if (bootstrap->outcome == BOOTSTRAP_FOUNDED) {
-        claim_roll_back(&bootstrap->claim);
+        data_dir_lock_roll_back(&bootstrap->lock);
         if (bootstrap->token_out != NULL)
             unlink(bootstrap->token_out);
     }

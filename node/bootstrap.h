@@ -5,10 +5,10 @@
 #define GW_NODE_BOOTSTRAP_H
 
 #include "node/arguments.h"
-#include "node/setup/claim.h"
+#include "node/setup/data_dir_lock.h"
 
 struct bootstrap {
-    struct claim claim;
+    struct data_dir_lock lock;
     enum { BOOTSTRAP_EXISTING, BOOTSTRAP_FOUNDED, BOOTSTRAP_JOINED } outcome;
     const char *token_out; /* borrowed; the token file that this start wrote, or NULL */
 };

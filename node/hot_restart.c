@@ -7,8 +7,8 @@
 #include "node/hot_restart.h"
 
 #include "base/log.h"
+#include "node/control/core/hot_restart_state.h"
 #include "node/control/core/ports.h"
-#include "node/control/core/restart.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -31,7 +31,7 @@ struct message {
 
 /* ---- the old process ---- */
 
-static void set_state(struct hot_restart *hot_restart, enum hot_restart_state state)
+static void set_state(struct hot_restart *hot_restart, enum hot_restart_phase state)
 {
     hot_restart->state = state;
     uv_timer_stop(&hot_restart->timer);
@@ -246,7 +246,7 @@ static bool send_control_side(int fd)
         is_sent = send_one(fd, &message, ports[i].fd);
     }
     ports_close_all();
-    int state = restart_export();
+    int state = hot_restart_state_export();
     if (state >= 0) {
         is_sent = is_sent && send_one(fd, &(struct message){.type = 'T'}, state);
         close(state);
@@ -347,10 +347,10 @@ enum result hot_restart_take(int fd, struct control_listener **ret_listeners,
     if (!send_one(fd, &hello, -1))
         return error_set(err, GW_CLOSED,
                          "take over the sockets: the old process has exited");
-    restart_import(-1);
+    hot_restart_state_import(-1);
     while (receive(fd, &message, &passed)) {
         if (message.type == 'T') {
-            restart_import(passed);
+            hot_restart_state_import(passed);
             continue;
         }
         if (message.type == 'P' && passed >= 0) {

@@ -5,7 +5,7 @@
  *
  *   new  H  it has started and read its settings, and waits
  *   old  P  a control plane socket (see ports.h); older releases close it
- *   old  T  a file with the control plane state of restart.h; likewise
+ *   old  T  a file with the control plane state of hot_restart_state.h; likewise
  *   old  S  a listening socket, with its Listener's name and bind (SCM_RIGHTS)
  *   old  G  all sockets are sent, and the data directory is free
  *   new  R  it is serving, and all its ports are open
@@ -25,7 +25,7 @@
 
 /* ---- the old process ---- */
 
-enum hot_restart_state {
+enum hot_restart_phase {
     HOT_RESTART_NONE,
     HOT_RESTART_STARTED, /* until H */
     HOT_RESTART_WAITING, /* the new process waits for the sockets */
@@ -36,7 +36,7 @@ enum hot_restart_state {
 
 struct hot_restart {
     uv_loop_t *loop;
-    enum hot_restart_state state;
+    enum hot_restart_phase state;
     uv_process_t process;
     uv_poll_t poll;
     uv_timer_t timer;

@@ -92,7 +92,8 @@ static bool finish_hot_restart(struct node *node)
         char text[64];
         snprintf(text, sizeof text, "MAINPID=%ld\nREADY=1", hot_restart_pid(hot_restart));
         node_notify(text);
-        dns_file_close(&node->dns_file); /* the new process writes it from now on */
+        dns_cache_file_close(
+            &node->dns_cache_file); /* the new process writes it from now on */
         log_event(LOG_INFO, "main", "handed over",
                   LOG_U64("pid", (uint64_t)hot_restart_pid(hot_restart)),
                   LOG_MESSAGE("the new process is serving; this process is draining"));
@@ -224,7 +225,7 @@ static void hand_over(struct node *node)
             LOG_MESSAGE("SIGUSR2 ignored: hot restart is not possible as process 1"));
         return;
     }
-    dns_file_flush(&node->dns_file);
+    dns_cache_file_flush(&node->dns_cache_file);
     if (hot_restart_start(&node->hot_restart, node->program, node->argv, &err) != GW_OK)
         log_event(LOG_ERROR, "main", "USR2 without effect", LOG_STR("why", err.text),
                   LOG_MESSAGE("hot restart failed: the new process could not be started"));
@@ -280,9 +281,9 @@ enum result node_run(struct node *node, struct error *err)
     node->hot_restart = (struct hot_restart){
         .loop = &node->loop, .fd = -1, .changed = hot_restart_changed, .owner = node};
     listen_to_signals(node);
-    dns_file_open(&node->dns_file, &node->loop, node->data_dir);
+    dns_cache_file_open(&node->dns_cache_file, &node->loop, node->data_dir);
     serve(node, err);
-    dns_file_close(&node->dns_file);
+    dns_cache_file_close(&node->dns_cache_file);
     worker_pool_close(&node->worker_pool);
     hot_restart_close(&node->hot_restart);
     for (size_t i = 0; i < 4; i++)

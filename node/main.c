@@ -7,8 +7,8 @@
 #include "base/log.h"
 #include "base/log_queue.h"
 #include "net/tls/tls_alloc_cache.h"
+#include "node/data_dir_owner.h"
 #include "node/node.h"
-#include "node/ownership.h"
 #include "node/sandbox.h"
 
 #include <malloc.h>
@@ -117,7 +117,7 @@ static int run(struct node *node, struct error *err)
         result = node_settings_load(node, err);
     if (result != GW_OK)
         return result == GW_INVALID || result == GW_MALFORMED ? 8 : exit_code(result);
-    ownership_warn(node->data_dir);
+    data_dir_owner_warn(node->data_dir);
     if (node->bootstrap.outcome != BOOTSTRAP_EXISTING)
         log_event(LOG_INFO, "main",
                   node->bootstrap.outcome == BOOTSTRAP_FOUNDED ? "created a new cluster"
@@ -162,7 +162,7 @@ int main(int argc, char **argv)
     node.inherited_fd = hot_restart_inherited();
     code = run(&node, &err);
     if (code != 0)
-        ownership_explain(node.data_dir, &err);
+        data_dir_owner_explain(node.data_dir, &err);
     if (code != 0 && err.text[0] != '\0')
         fprintf(stderr, "gwd: %s\n", err.text);
     if (err.code == GW_LOCKED) /* another process uses the files: never delete them */

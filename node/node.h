@@ -5,7 +5,7 @@
 
 #include "node/bootstrap.h"
 #include "node/control/core/control.h"
-#include "node/dns_file.h"
+#include "node/dns_cache_file.h"
 #include "node/files_applier.h"
 #include "node/health_bridge.h"
 #include "node/hot_restart.h"
@@ -40,7 +40,7 @@ struct node {
     struct worker_pool worker_pool;
     struct control *control;
     struct health_bridge health_bridge;
-    struct dns_file dns_file;
+    struct dns_cache_file dns_cache_file;
     struct files_applier *files; /* owned; NULL without -f, or while control is down */
 
     char program[4096]; /* the program that SIGUSR2 starts */

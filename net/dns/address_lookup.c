@@ -35,7 +35,7 @@ static void add_unique(struct address_list *list, const struct dns_record *recor
 }
 
 /* Alternates the families, so that a broken one delays a connection once (RFC 8305 §4). */
-static void add_interleaved(struct address_list *list, const struct dns_found *found,
+static void add_interleaved(struct address_list *list, const struct dns_result *found,
                             uint16_t port)
 {
     static const uint16_t types[] = {DNS_RECORD_A, DNS_RECORD_AAAA};
@@ -62,7 +62,7 @@ static void add_loopback(struct address_list *list, uint16_t port)
     add_unique(list, &ip6, port);
 }
 
-static void on_lookup(void *owner, const struct dns_found *found, uint64_t valid_ms)
+static void on_lookup(void *owner, const struct dns_result *found, uint64_t valid_ms)
 {
     struct address_lookup *lookup = owner;
     const struct slice host = dns_config_strip_root(slice_from_string(lookup->host));
@@ -77,7 +77,7 @@ static void on_lookup(void *owner, const struct dns_found *found, uint64_t valid
     } else if (found->count == 0) {
         lookup->is_not_found = found->result <= DNS_NO_NAME;
         error_set(&err, GW_UNREACHABLE, "look up '%s': %s", lookup->host,
-                  dns_found_result_text(found->result));
+                  dns_status_text(found->result));
     } else {
         add_interleaved(&list, found, lookup->port);
         if (slice_equal_nocase(host, SLICE("localhost")))

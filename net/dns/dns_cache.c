@@ -39,7 +39,7 @@ struct entry {
     struct dns_cache *cache;
     struct list_link link;       /* in `by_use` */
     char key[1 + DNS_NAME_SIZE]; /* 'a' or 's', then the name */
-    struct dns_found *found;     /* owned; NULL before the first result */
+    struct dns_result *found;    /* owned; NULL before the first result */
     uint64_t expires_ms;
     uint64_t held_until_ms; /* 0 unless the name is missing from DNS */
     bool is_restored;       /* `found` is from an earlier process */
@@ -124,16 +124,16 @@ static void apply_resolv_conf(struct dns_cache *cache)
 static bool answer_from_hosts(struct dns_cache *cache, struct dns_waiter *waiter)
 {
     const struct slice name = dns_config_strip_root(slice_from_string(waiter->name));
-    struct dns_found *found = dns_found_new(DNS_OK);
+    struct dns_result *found = dns_result_new(DNS_OK);
     struct dns_record record;
     bool ok = found != NULL;
 
     reload(&cache->hosts);
     struct slice text = buffer_slice(&cache->hosts.text);
     while (ok && dns_config_next_host(&text, name, &record))
-        ok = dns_found_add(found, &record);
+        ok = dns_result_add(found, &record);
     if (ok && found->count == 0 && slice_equal(name, SLICE("localhost")))
-        ok = dns_found_add(
+        ok = dns_result_add(
             found, &(struct dns_record){.type = DNS_RECORD_A, .address = {127, 0, 0, 1}});
     const bool is_answered = !ok || found->count > 0;
     if (ok)
@@ -142,7 +142,7 @@ static bool answer_from_hosts(struct dns_cache *cache, struct dns_waiter *waiter
         dns_failures_set(waiter->name, DNS_OK);
     if (is_answered)
         waiter->done(waiter, ok ? found : NULL, (uint64_t)HOSTS_TTL_S * 1000);
-    dns_found_unref(found);
+    dns_result_unref(found);
     return is_answered;
 }
 
@@ -153,7 +153,7 @@ static void on_entry_closed(uv_handle_t *handle)
     free(handle->data);
 }
 
-static void note_failure(const struct entry *entry, enum dns_result result)
+static void note_failure(const struct entry *entry, enum dns_status result)
 {
     if (entry->key[0] == 'a')
         dns_failures_set(entry->key + 1, result);
@@ -164,7 +164,7 @@ static void entry_free(struct entry *entry)
     note_failure(entry, DNS_OK);
     list_remove(&entry->link);
     table_remove(&entry->cache->entries, slice_from_string(entry->key));
-    dns_found_unref(entry->found);
+    dns_result_unref(entry->found);
     uv_close((uv_handle_t *)&entry->timer, on_entry_closed);
 }
 
@@ -240,7 +240,7 @@ static void on_late(uv_timer_t *timer)
     }
 }
 
-static uint64_t lifetime_ms(const struct dns_found *found, bool is_final)
+static uint64_t lifetime_ms(const struct dns_result *found, bool is_final)
 {
     const uint64_t ttl_ms = is_final ? (uint64_t)found->ttl_s * 1000 : 0;
 
@@ -249,35 +249,35 @@ static uint64_t lifetime_ms(const struct dns_found *found, bool is_final)
 
 /* Returns a reference to the result to cache. A name that is missing from DNS keeps its
  * addresses for a while, because a restart or a zone update often removes it briefly. */
-static struct dns_found *apply_hold(struct entry *entry, struct dns_found *found)
+static struct dns_result *apply_hold(struct entry *entry, struct dns_result *found)
 {
     const uint64_t now_ms = uv_now(entry->cache->loop);
 
     if (found->count > 0 || !has_records(entry) || entry->key[0] == 's') {
         entry->held_until_ms = 0;
-        return dns_found_ref(found);
+        return dns_result_ref(found);
     }
     if (entry->held_until_ms == 0)
         entry->held_until_ms = now_ms + entry->cache->hold_ms;
-    struct dns_found *held =
-        now_ms < entry->held_until_ms ? dns_found_new(found->result) : NULL;
-    if (held == NULL || !dns_found_add_all(held, entry->found, 0)) {
-        dns_found_unref(held);
-        return dns_found_ref(found);
+    struct dns_result *held =
+        now_ms < entry->held_until_ms ? dns_result_new(found->result) : NULL;
+    if (held == NULL || !dns_result_add_all(held, entry->found, 0)) {
+        dns_result_unref(held);
+        return dns_result_ref(found);
     }
     memcpy(held->source, entry->found->source, sizeof held->source);
     return held;
 }
 
-static void on_result(void *owner, struct dns_found *found, bool is_final)
+static void on_result(void *owner, struct dns_result *found, bool is_final)
 {
     struct entry *entry = owner;
 
     uv_timer_stop(&entry->timer);
     entry->is_searching = entry->is_partial = !is_final;
     if (found != NULL) {
-        struct dns_found *result = apply_hold(entry, found);
-        dns_found_unref(entry->found);
+        struct dns_result *result = apply_hold(entry, found);
+        dns_result_unref(entry->found);
         entry->found = result;
         entry->is_restored = false;
         note_failure(entry, has_records(entry) ? DNS_OK : result->result);

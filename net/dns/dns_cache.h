@@ -16,7 +16,7 @@ struct dns_waiter {
     char name[DNS_NAME_SIZE]; /* in lower case */
     enum dns_mode mode;
     /* Borrows `found`, which is NULL when out of memory. May run inside dns_cache_get(). */
-    void (*done)(struct dns_waiter *waiter, struct dns_found *found, uint64_t valid_ms);
+    void (*done)(struct dns_waiter *waiter, struct dns_result *found, uint64_t valid_ms);
 };
 
 /* Returns NULL when out of memory. The cache lives as long as the process. */

@@ -216,7 +216,7 @@ struct dns_client *dns_client_open(uv_loop_t *loop, const char *servers,
     return client;
 }
 
-static enum dns_result result_of(int status)
+static enum dns_status result_of(int status)
 {
     switch (status) {
     case ARES_SUCCESS:
@@ -237,7 +237,7 @@ static void on_answer(void *argument, int status, int timeouts, unsigned char *b
                       int size)
 {
     struct dns_question *question = argument;
-    enum dns_result result = result_of(status);
+    enum dns_status result = result_of(status);
     struct slice message = {0};
     (void)timeouts;
 

@@ -5,14 +5,14 @@
 #ifndef GW_NET_DNS_DNS_CLIENT_H
 #define GW_NET_DNS_DNS_CLIENT_H
 
-#include "net/dns/dns_found.h"
+#include "net/dns/dns_result.h"
 
 #include <uv.h>
 
 struct dns_client;
 
 /* `bytes` is the response, borrowed for the call; only with DNS_OK. */
-typedef void (*dns_done_fn)(void *owner, enum dns_result result, struct slice bytes);
+typedef void (*dns_done_fn)(void *owner, enum dns_status result, struct slice bytes);
 
 /* `servers` is a list such as "127.0.0.1:53,[::1]:53", or NULL for those of the file. Both
  * strings are borrowed. Returns NULL when out of memory. */

@@ -8,14 +8,14 @@
 #include <string.h>
 
 struct failure {
-    enum dns_result result;
+    enum dns_status result;
     char name[];
 };
 
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
 static struct table failures; /* by name */
 
-static void add(struct slice name, enum dns_result result)
+static void add(struct slice name, enum dns_status result)
 {
     struct failure *failure = malloc(sizeof *failure + name.size);
 
@@ -27,7 +27,7 @@ static void add(struct slice name, enum dns_result result)
         free(failure);
 }
 
-void dns_failures_set(const char *name, enum dns_result result)
+void dns_failures_set(const char *name, enum dns_status result)
 {
     pthread_mutex_lock(&mutex);
     free(table_remove(&failures, slice_from_string(name)));
@@ -36,7 +36,7 @@ void dns_failures_set(const char *name, enum dns_result result)
     pthread_mutex_unlock(&mutex);
 }
 
-enum dns_result dns_failures_get(struct slice name)
+enum dns_status dns_failures_get(struct slice name)
 {
     char lower[DNS_NAME_SIZE];
 
@@ -46,7 +46,7 @@ enum dns_result dns_failures_get(struct slice name)
         lower[i] = (char)tolower((unsigned char)name.data[i]);
     pthread_mutex_lock(&mutex);
     const struct failure *failure = table_get(&failures, slice_of(lower, name.size));
-    const enum dns_result result = failure == NULL ? DNS_OK : failure->result;
+    const enum dns_status result = failure == NULL ? DNS_OK : failure->result;
     pthread_mutex_unlock(&mutex);
     return result;
 }

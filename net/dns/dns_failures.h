@@ -5,11 +5,11 @@
 #ifndef GW_NET_DNS_DNS_FAILURES_H
 #define GW_NET_DNS_DNS_FAILURES_H
 
-#include "net/dns/dns_found.h"
+#include "net/dns/dns_result.h"
 
 /* `name` is in lower case. DNS_OK removes it. Without memory, a failure is not recorded. */
-void dns_failures_set(const char *name, enum dns_result result);
+void dns_failures_set(const char *name, enum dns_status result);
 /* Returns DNS_OK unless the last lookup of the name left it without an address. */
-enum dns_result dns_failures_get(struct slice name);
+enum dns_status dns_failures_get(struct slice name);
 
 #endif

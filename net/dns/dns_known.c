@@ -90,7 +90,7 @@ static int compare_texts(const void *a, const void *b)
     return strcmp(a, b);
 }
 
-static void append_addresses(struct buffer *out, const struct dns_found *found)
+static void append_addresses(struct buffer *out, const struct dns_result *found)
 {
     char texts[ADDRESSES_MAX][INET6_ADDRSTRLEN];
     size_t count = 0;
@@ -105,7 +105,7 @@ static void append_addresses(struct buffer *out, const struct dns_found *found)
         buffer_printf(out, " %s", texts[i]);
 }
 
-void dns_known_put(const char *key, const struct dns_found *found, uint64_t wall_ms)
+void dns_known_put(const char *key, const struct dns_result *found, uint64_t wall_ms)
 {
     struct buffer text;
 
@@ -126,7 +126,7 @@ void dns_known_put(const char *key, const struct dns_found *found, uint64_t wall
 }
 
 /* Returns NULL for an invalid line, or when out of memory. */
-static struct dns_found *parse_line(struct slice text, uint64_t *ret_day)
+static struct dns_result *parse_line(struct slice text, uint64_t *ret_day)
 {
     const struct slice key = take_until(&text, ' '), day = take_until(&text, ' ');
     const struct slice source = take_until(&text, ' ');
@@ -134,7 +134,7 @@ static struct dns_found *parse_line(struct slice text, uint64_t *ret_day)
     if (key.size == 0 || !slice_parse_u64(day, ret_day) || source.size == 0 ||
         source.size >= DNS_NAME_SIZE)
         return NULL;
-    struct dns_found *found = dns_found_new(DNS_TIMEOUT);
+    struct dns_result *found = dns_result_new(DNS_TIMEOUT);
     if (found == NULL)
         return NULL;
     memcpy(found->source, source.data, source.size);
@@ -142,21 +142,21 @@ static struct dns_found *parse_line(struct slice text, uint64_t *ret_day)
     while (text.size > 0) {
         struct dns_record record;
         if (!dns_config_parse_ip(take_until(&text, ' '), &record) ||
-            !dns_found_add(found, &record)) {
-            dns_found_unref(found);
+            !dns_result_add(found, &record)) {
+            dns_result_unref(found);
             return NULL;
         }
     }
     return found;
 }
 
-struct dns_found *dns_known_get(const char *key)
+struct dns_result *dns_known_get(const char *key)
 {
     uint64_t day;
 
     pthread_mutex_lock(&mutex);
     const struct line *line = table_get(&lines, slice_from_string(key));
-    struct dns_found *found = line == NULL ? NULL : parse_line(text_of(line), &day);
+    struct dns_result *found = line == NULL ? NULL : parse_line(text_of(line), &day);
     pthread_mutex_unlock(&mutex);
     return found;
 }
@@ -170,10 +170,10 @@ void dns_known_import(struct slice text, uint64_t wall_ms)
     while (text.size > 0) {
         const struct slice line = take_until(&text, '\n');
         uint64_t day = 0;
-        struct dns_found *found = parse_line(line, &day);
+        struct dns_result *found = parse_line(line, &day);
         if (found != NULL && day + UNUSED_DAYS_MAX >= wall_ms / DAY_MS)
             put_line(line);
-        dns_found_unref(found);
+        dns_result_unref(found);
     }
     pthread_mutex_unlock(&mutex);
 }

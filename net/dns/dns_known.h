@@ -7,14 +7,14 @@
 #define GW_NET_DNS_DNS_KNOWN_H
 
 #include "base/buffer.h"
-#include "net/dns/dns_found.h"
+#include "net/dns/dns_result.h"
 
 #define DNS_KNOWN_BYTES_MAX ((size_t)4 << 20)
 
 /* Records the result of a lookup. One without a source removes the name. */
-void dns_known_put(const char *key, const struct dns_found *found, uint64_t wall_ms);
+void dns_known_put(const char *key, const struct dns_result *found, uint64_t wall_ms);
 /* Returns a new reference, or NULL if the name is unknown. */
-struct dns_found *dns_known_get(const char *key);
+struct dns_result *dns_known_get(const char *key);
 /* Replaces the table. Invalid lines, and names unused for a week, are skipped. */
 void dns_known_import(struct slice text, uint64_t wall_ms);
 /* A number that changes whenever the table does. */

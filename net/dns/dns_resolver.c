@@ -19,7 +19,7 @@ struct dns_lookup {
     /* Guarded by the mutex. */
     unsigned references; /* the caller's loop and the resolver's thread */
     bool is_closing;     /* `wake` must not be signalled, and the result is final */
-    struct dns_found *found;
+    struct dns_result *found;
     uint64_t valid_ms;
 };
 
@@ -41,19 +41,19 @@ static void lookup_unref(struct dns_lookup *lookup)
     pthread_mutex_unlock(&mutex);
     if (!is_last)
         return;
-    dns_found_unref(lookup->found);
+    dns_result_unref(lookup->found);
     free(lookup);
 }
 
 /* ---- the resolver's thread ---- */
 
-static void on_found(struct dns_waiter *waiter, struct dns_found *found, uint64_t valid_ms)
+static void on_found(struct dns_waiter *waiter, struct dns_result *found, uint64_t valid_ms)
 {
     struct dns_lookup *lookup = container_of(waiter, struct dns_lookup, waiter);
 
     pthread_mutex_lock(&mutex);
     if (!lookup->is_closing) {
-        lookup->found = dns_found_ref(found);
+        lookup->found = dns_result_ref(found);
         lookup->valid_ms = valid_ms;
         uv_async_send(&lookup->wake);
     }
@@ -171,7 +171,7 @@ void dns_resolver_cancel(struct dns_lookup *lookup)
     if (lookup == NULL)
         return;
     lookup_close(lookup);
-    dns_found_unref(lookup->found); /* the resolver's thread no longer writes it */
+    dns_result_unref(lookup->found); /* the resolver's thread no longer writes it */
     lookup->found = NULL;
 }
 

@@ -5,7 +5,7 @@
 #ifndef GW_NET_DNS_DNS_RESOLVER_H
 #define GW_NET_DNS_DNS_RESOLVER_H
 
-#include "net/dns/dns_found.h"
+#include "net/dns/dns_result.h"
 
 #include <uv.h>
 
@@ -24,7 +24,7 @@ struct dns_lookup;
 
 /* Borrows `found`, which is NULL after a cancellation or when out of memory. `valid_ms` is
  * how long the caller may use it without another lookup. */
-typedef void (*dns_lookup_fn)(void *owner, const struct dns_found *found,
+typedef void (*dns_lookup_fn)(void *owner, const struct dns_result *found,
                               uint64_t valid_ms);
 
 /* `done` runs exactly once, never inside this call; the lookup is freed after it. Returns

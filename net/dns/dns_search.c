@@ -20,7 +20,7 @@ struct query {
     struct search *search; /* NULL: the search has moved on */
     enum dns_record_type type;
     bool is_pending;
-    struct dns_found *found; /* owned; NULL while pending, or when out of memory */
+    struct dns_result *found; /* owned; NULL while pending, or when out of memory */
 };
 
 struct search {
@@ -29,9 +29,9 @@ struct search {
     char name[DNS_NAME_SIZE], candidate[DNS_NAME_SIZE];
     unsigned next_candidate;
     bool is_srv, is_refresh, is_sending;
-    struct dns_found *known;
+    struct dns_result *known;
     struct query *queries[QUERIES];
-    enum dns_result worst; /* of the candidates so far */
+    enum dns_status worst; /* of the candidates so far */
     uv_timer_t delay;
     dns_search_fn report;
     void *owner;
@@ -39,7 +39,7 @@ struct search {
 
 static void try_next_candidate(struct search *search);
 
-static enum dns_result result_of(const struct query *query)
+static enum dns_status result_of(const struct query *query)
 {
     if (query == NULL)
         return DNS_NO_DATA;
@@ -63,7 +63,7 @@ static void drop_queries(struct search *search)
         if (is_pending(query)) {
             query->search = NULL;
         } else if (query != NULL) {
-            dns_found_unref(query->found);
+            dns_result_unref(query->found);
             free(query);
         }
     }
@@ -75,12 +75,12 @@ static void on_closed(uv_handle_t *handle)
 }
 
 /* Takes `found`. */
-static void finish(struct search *search, struct dns_found *found)
+static void finish(struct search *search, struct dns_result *found)
 {
     drop_queries(search);
     search->report(search->owner, found, true);
-    dns_found_unref(found);
-    dns_found_unref(search->known);
+    dns_result_unref(found);
+    dns_result_unref(search->known);
     uv_close((uv_handle_t *)&search->delay, on_closed);
 }
 
@@ -95,10 +95,10 @@ static bool is_known_source(const struct search *search)
 }
 
 /* Builds the result of a candidate that has records. */
-static struct dns_found *merge(const struct search *search)
+static struct dns_result *merge(const struct search *search)
 {
-    const struct dns_found *known = search->known;
-    struct dns_found *found = dns_found_new(DNS_OK);
+    const struct dns_result *known = search->known;
+    struct dns_result *found = dns_result_new(DNS_OK);
     bool ok = true;
 
     if (found == NULL)
@@ -109,11 +109,11 @@ static struct dns_found *merge(const struct search *search)
         const struct query *query = search->queries[i];
         bool *is_unknown = i == QUERY_A ? &found->is_ip4_unknown : &found->is_ip6_unknown;
         if (result_of(query) == DNS_OK) {
-            ok = dns_found_add_all(found, query->found, 0);
+            ok = dns_result_add_all(found, query->found, 0);
             if (query->found->ttl_s < found->ttl_s)
                 found->ttl_s = query->found->ttl_s;
         } else if (result_of(query) > DNS_NO_NAME && is_known_source(search)) {
-            ok = dns_found_add_all(found, known, (uint16_t)query->type);
+            ok = dns_result_add_all(found, known, (uint16_t)query->type);
             *is_unknown = i == QUERY_A ? known->is_ip4_unknown : known->is_ip6_unknown;
         } else if (result_of(query) > DNS_NO_NAME) {
             *is_unknown = !has_known(search);
@@ -121,15 +121,15 @@ static struct dns_found *merge(const struct search *search)
     }
     if (ok)
         return found;
-    dns_found_unref(found);
+    dns_result_unref(found);
     return NULL;
 }
 
 /* Ends without new records. Only an answer removes the known ones. */
-static void give_up(struct search *search, enum dns_result result)
+static void give_up(struct search *search, enum dns_status result)
 {
-    const struct dns_found *known = search->known;
-    struct dns_found *found = dns_found_new(result);
+    const struct dns_result *known = search->known;
+    struct dns_result *found = dns_result_new(result);
 
     if (found != NULL && result > DNS_NO_NAME) {
         found->is_ip4_unknown = known == NULL || known->is_ip4_unknown;
@@ -137,8 +137,8 @@ static void give_up(struct search *search, enum dns_result result)
     }
     if (found != NULL && result > DNS_NO_NAME && known != NULL) {
         memcpy(found->source, known->source, sizeof found->source);
-        if (!dns_found_add_all(found, known, 0)) {
-            dns_found_unref(found);
+        if (!dns_result_add_all(found, known, 0)) {
+            dns_result_unref(found);
             found = NULL;
         }
     }
@@ -178,10 +178,10 @@ static bool continues_after_timeout(struct search *search)
  * when the name that had the records fails: a later candidate would be another host. */
 static void leave_candidate(struct search *search)
 {
-    const enum dns_result a = result_of(search->queries[QUERY_A]);
-    const enum dns_result aaaa = result_of(search->queries[QUERY_AAAA]);
+    const enum dns_status a = result_of(search->queries[QUERY_A]);
+    const enum dns_status aaaa = result_of(search->queries[QUERY_AAAA]);
     /* NXDOMAIN for AAAA alone proves nothing (RFC 4074 §4.2). */
-    const enum dns_result result = a == DNS_NO_NAME || a > aaaa ? a : aaaa;
+    const enum dns_status result = a == DNS_NO_NAME || a > aaaa ? a : aaaa;
 
     if (result > search->worst)
         search->worst = result;
@@ -190,8 +190,8 @@ static void leave_candidate(struct search *search)
         give_up(search, result);
     else if (is_known_source(search)) {
         /* The known host is gone, whatever happens to the other candidates. */
-        dns_found_unref(search->known);
-        search->known = dns_found_new(result);
+        dns_result_unref(search->known);
+        search->known = dns_result_new(result);
         try_next_candidate(search);
     } else
         try_next_candidate(search);
@@ -211,9 +211,9 @@ static void on_delay(uv_timer_t *timer)
         leave_candidate(search);
         return;
     }
-    struct dns_found *found = merge(search);
+    struct dns_result *found = merge(search);
     search->report(search->owner, found, false);
-    dns_found_unref(found);
+    dns_result_unref(found);
 }
 
 static void advance(struct search *search)
@@ -235,7 +235,7 @@ static void advance(struct search *search)
     }
 }
 
-static bool is_target(const struct dns_found *found, size_t srv_count, const char *name)
+static bool is_target(const struct dns_result *found, size_t srv_count, const char *name)
 {
     for (size_t i = 0; i < srv_count && name[0] != '\0'; i++)
         if (strcasecmp(found->records[i].target, name) == 0)
@@ -244,7 +244,7 @@ static bool is_target(const struct dns_found *found, size_t srv_count, const cha
 }
 
 /* These addresses are optional, so an invalid additional section is not an error. */
-static void add_target_addresses(struct dns_found *found, struct dns_answer *answer)
+static void add_target_addresses(struct dns_result *found, struct dns_answer *answer)
 {
     const size_t srv_count = found->count;
     struct dns_record record;
@@ -253,14 +253,14 @@ static void add_target_addresses(struct dns_found *found, struct dns_answer *ans
     while (ok && dns_answer_next(answer, &record) == DNS_ANSWER_RECORD)
         if ((record.type == DNS_RECORD_A || record.type == DNS_RECORD_AAAA) &&
             is_target(found, srv_count, record.target))
-            ok = dns_found_add(found, &record);
+            ok = dns_result_add(found, &record);
 }
 
 /* The TTL is the smallest in the message, which includes the CNAME chain. Nothing is taken
  * from a message that is malformed further down. */
-static struct dns_found *parse(struct slice bytes, enum dns_record_type type)
+static struct dns_result *parse(struct slice bytes, enum dns_record_type type)
 {
-    struct dns_found *found = dns_found_new(DNS_MALFORMED);
+    struct dns_result *found = dns_result_new(DNS_MALFORMED);
     enum dns_answer_step step;
     struct dns_answer answer;
     struct dns_record record;
@@ -271,8 +271,8 @@ static struct dns_found *parse(struct slice bytes, enum dns_record_type type)
     while ((step = dns_answer_next(&answer, &record)) == DNS_ANSWER_RECORD) {
         if (record.ttl_s < found->ttl_s)
             found->ttl_s = record.ttl_s;
-        if (record.type == type && !dns_found_add(found, &record)) {
-            dns_found_unref(found);
+        if (record.type == type && !dns_result_add(found, &record)) {
+            dns_result_unref(found);
             return NULL;
         }
     }
@@ -283,7 +283,7 @@ static struct dns_found *parse(struct slice bytes, enum dns_record_type type)
     return found;
 }
 
-static void on_response(void *owner, enum dns_result result, struct slice bytes)
+static void on_response(void *owner, enum dns_status result, struct slice bytes)
 {
     struct query *query = owner;
 
@@ -292,7 +292,7 @@ static void on_response(void *owner, enum dns_result result, struct slice bytes)
         return;
     }
     query->is_pending = false;
-    query->found = result == DNS_OK ? parse(bytes, query->type) : dns_found_new(result);
+    query->found = result == DNS_OK ? parse(bytes, query->type) : dns_result_new(result);
     advance(query->search);
 }
 
@@ -338,7 +338,7 @@ void dns_search_start(const struct dns_search_options *options, dns_search_fn re
     snprintf(search->name, sizeof search->name, "%s", options->name);
     search->is_srv = options->is_srv;
     search->is_refresh = options->is_refresh;
-    search->known = dns_found_ref(options->known);
+    search->known = dns_result_ref(options->known);
     search->worst = DNS_NO_DATA;
     search->report = report;
     search->owner = owner;

@@ -11,7 +11,7 @@
 
 /* Borrows `found`, which is NULL when out of memory. Runs once with `is_final`, possibly
  * inside dns_search_start(), and once before that if one address family is late. */
-typedef void (*dns_search_fn)(void *owner, struct dns_found *found, bool is_final);
+typedef void (*dns_search_fn)(void *owner, struct dns_result *found, bool is_final);
 
 struct dns_search_options {
     uv_loop_t *loop;
@@ -19,8 +19,8 @@ struct dns_search_options {
     const struct dns_config *config; /* copied */
     const char *name;                /* copied */
     bool is_srv;
-    bool is_refresh;         /* the caller has records, even if `known` has none */
-    struct dns_found *known; /* shared: the previous result, or NULL */
+    bool is_refresh;          /* the caller has records, even if `known` has none */
+    struct dns_result *known; /* shared: the previous result, or NULL */
 };
 
 void dns_search_start(const struct dns_search_options *options, dns_search_fn report,

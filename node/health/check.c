@@ -8,7 +8,7 @@
 
 #include "base/hash.h"
 #include "base/time.h"
-#include "http/proxy_header.h"
+#include "http/proxy_protocol_header.h"
 #include "model/formats/units.h"
 #include "net/http/http_exchange.h"
 #include "net/stream/stream.h"
@@ -401,16 +401,17 @@ static enum result connect_to_endpoint(struct check *check, struct error *err)
         .upstream_needs_h2 = service->watch->type == HEALTH_GRPC,
         .open_timeout_ms = service->watch->timeout_ms,
         .reads_after_write_error = true};
-    char header[PROXY_HEADER_V1_MAX + 1];
+    char header[PROXY_PROTOCOL_HEADER_V1_MAX + 1];
 
     /* The PROXY header says that the connection is the gateway's own. */
     if (service->proxy_protocol_version != 0 && !only_connects(service->watch) &&
         !check->omits_header)
         options.preamble = slice_of(
             header,
-            proxy_header_write(&(struct proxy_header){.has_source = false},
-                               (enum proxy_header_versions)service->proxy_protocol_version,
-                               header));
+            proxy_protocol_header_write(
+                &(struct proxy_protocol_header){.has_source = false},
+                (enum proxy_protocol_header_versions)service->proxy_protocol_version,
+                header));
     return stream_connect(check->loop->uv, slice_from_string(check->target), &options,
                           &events, check, &check->stream, err);
 }

@@ -135,7 +135,7 @@ struct texts {
     uint32_t count;
 };
 
-struct key_demand;
+struct jwks_unknown_keys;
 
 /* The trusted issuer and keys of a Jwks, shared by all Policies that name it. */
 struct key_set {
@@ -144,7 +144,7 @@ struct key_set {
     struct slice issuer;
     uint32_t algorithms; /* bits of enum jwt_algorithm */
     uint64_t leeway_ms;
-    struct key_demand *wanted; /* borrowed; NULL: the keys are not fetched */
+    struct jwks_unknown_keys *wanted; /* borrowed; NULL: the keys are not fetched */
 };
 
 struct jwt_source {

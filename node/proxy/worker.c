@@ -215,7 +215,7 @@ static void on_prepare(uv_prepare_t *prepare)
         settle(worker);
         done_ms = uv_hrtime() / 1000000;
     }
-    pause_turn(worker, done_ms);
+    stall_detect_turn(worker, done_ms);
     /* Events that arrived since the last poll have waited for this whole turn. */
     if (done_ms > now_ms + worker->worst_lag_ms)
         worker->worst_lag_ms = done_ms - now_ms;
@@ -409,7 +409,7 @@ enum result worker_start(const struct worker_options *options, struct worker **r
     if (loop_open(&worker->loop, &worker->uv, err) != GW_OK ||
         mailbox_open(&worker->inbox, &worker->uv, deliver, worker, err) != GW_OK)
         goto fail;
-    pause_init(worker);
+    stall_detect_init(worker);
     set_wall_clock(worker);
     atomic_store(&worker->published.turned_ms, uv_now(&worker->uv));
     worker->sweep.fire = on_sweep;

@@ -2,7 +2,7 @@
  * and share the plans of each Route. */
 #include "node/runtime_config/runtime_config_internal.h"
 
-#include "http/proxy_header.h"
+#include "http/proxy_protocol_header.h"
 
 static bool runs_here(struct compile *compile, const struct listener_spec *spec)
 {
@@ -43,11 +43,11 @@ static unsigned proxy_versions(int proxy_protocol)
 {
     switch (proxy_protocol) {
     case PROXY_V1:
-        return PROXY_HEADER_V1;
+        return PROXY_PROTOCOL_HEADER_V1;
     case PROXY_V2:
-        return PROXY_HEADER_V2;
+        return PROXY_PROTOCOL_HEADER_V2;
     case PROXY_ANY:
-        return PROXY_HEADER_V1 | PROXY_HEADER_V2;
+        return PROXY_PROTOCOL_HEADER_V1 | PROXY_PROTOCOL_HEADER_V2;
     default:
         return 0;
     }

@@ -3,7 +3,7 @@
 #include "node/runtime_config/runtime_config_internal.h"
 
 #include "base/hash.h"
-#include "http/proxy_header.h"
+#include "http/proxy_protocol_header.h"
 #include "model/formats/endpoint_address.h"
 
 #include <assert.h>
@@ -163,10 +163,10 @@ static enum result compile_check_tls(struct compile *compile,
 }
 
 /* Maps the Service's `proxyProtocol`: none, v1 or v2. */
-static enum proxy_header_versions service_proxy_version(int proxy_protocol)
+static enum proxy_protocol_header_versions service_proxy_version(int proxy_protocol)
 {
-    static const enum proxy_header_versions versions[] = {0, PROXY_HEADER_V1,
-                                                          PROXY_HEADER_V2};
+    static const enum proxy_protocol_header_versions versions[] = {
+        0, PROXY_PROTOCOL_HEADER_V1, PROXY_PROTOCOL_HEADER_V2};
     return versions[proxy_protocol];
 }
 

@@ -86,13 +86,13 @@ struct target_service {
     bool detects_hangs;     /* see node/proxy/balancer/hang.h */
     uint32_t home_count;    /* endpoints with `is_home` */
     uint32_t connect_timeout_ms, idle_ms;
-    uint32_t h2_stream_window;    /* the largest; 0: the initial one */
-    uint32_t connect_failover_ms; /* shorter, if another endpoint can be tried; 0: none */
-    uint8_t protocol;             /* enum service_protocol */
-    uint32_t drain_ms;            /* for open requests to removed or drained endpoints */
-    uint8_t
-        proxy_protocol_version; /* PROXY protocol: enum proxy_header_versions; 0: none */
-    uint32_t pool_requests;     /* per connection; 0: unlimited */
+    uint32_t h2_stream_window;      /* the largest; 0: the initial one */
+    uint32_t connect_failover_ms;   /* shorter, if another endpoint can be tried; 0: none */
+    uint8_t protocol;               /* enum service_protocol */
+    uint32_t drain_ms;              /* for open requests to removed or drained endpoints */
+    uint8_t proxy_protocol_version; /* PROXY protocol: enum proxy_protocol_header_versions;
+                                       0: none */
+    uint32_t pool_requests;         /* per connection; 0: unlimited */
     uint32_t retry_ratio, retry_floor; /* retry budget */
     bool is_retry_floor_per_worker;    /* the floor is not configured */
     bool throttles_retries;            /* no field of the budget is configured */
@@ -268,8 +268,8 @@ struct runtime_config_listener {
     uint64_t address_connections;   /* per client; 0: unlimited */
     struct rate address_handshakes; /* the same; count 0: unlimited */
     const struct cidr_set *trusted_proxies;
-    unsigned
-        proxy_versions; /* of the PROXY protocol: enum proxy_header_versions; 0: none */
+    unsigned proxy_versions; /* of the PROXY protocol: enum proxy_protocol_header_versions;
+                                0: none */
     bool forwarded_x, forwarded_rfc7239;
     bool normalizes_paths;                /* paths: normalize */
     const struct plan *tcp;               /* the plan of mode tcp; NULL in other modes */
@@ -373,7 +373,7 @@ struct compile_keys {
      * key ids. On failure, `err` describes why there are no keys, and all tokens are
      * rejected. */
     enum result (*get)(void *owner, const struct resource *resource, struct jwks **ret_jwks,
-                       struct key_demand **ret_wanted, struct error *err);
+                       struct jwks_unknown_keys **ret_wanted, struct error *err);
 };
 
 /* Hooks that read the node's files and sealed values. Without them, neither can be read. */

@@ -30,7 +30,7 @@ function(gw_fuzzers library)
   endforeach()
 endfunction()
 
-gw_fuzzers(gw_http h1_request h1_response h2_head chunked uri proxy_header trace_context grpc_messages)
+gw_fuzzers(gw_http h1_request h1_response h2_head chunked uri proxy_protocol_header trace_context grpc_messages)
 gw_fuzzers(gw_pki jwt jwks)
 gw_fuzzers(gw_policy cidr_list)
 gw_fuzzers(gw_net client_hello dns_answer dns_config dns_known)

@@ -13,7 +13,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     buffer_init(&first, 0);
     buffer_init(&second, 0);
     dns_known_import(slice_of(bytes, size), 0);
-    dns_found_unref(dns_known_get("adb"));
+    dns_result_unref(dns_known_get("adb"));
     dns_known_export(&first);
     dns_known_import(buffer_slice(&first), 0);
     dns_known_export(&second);

@@ -129,7 +129,7 @@ self_test() {
     plant yes node/proxy/worker.c '#include "raft/member/member.h"'
     plant yes node/proxy/worker.c '#  include "store/store.h"'
     plant yes node/runtime_config/build.c '#include <uv.h>'
-    plant yes node/control/api/admin.c '#include <raft.h>'
+    plant yes node/control/api/admin_dispatch.c '#include <raft.h>'
     plant yes model/kinds/kind.c '#include "slice.h"'
     plant yes model/kinds/kind.c '#include "tests/lib/fake.h"'
     plant yes node/unheard/of.c '#include "base/slice.h"'

@@ -2,7 +2,7 @@
 
 #include "base/log.h"
 #include "base/unpack.h"
-#include "node/control/core/restart.h"
+#include "node/control/core/hot_restart_state.h"
 #include "raft/transport/hello.h"
 
 #include <stdio.h>
@@ -22,7 +22,7 @@ static bool fenced(const struct control *control)
                                                                     : CONTROL_FENCE_NONE;
     }
     return fence == CONTROL_FENCE_MINORITY && control_leader(control) == 0 &&
-           !restart_suspends_fence(control);
+           !hot_restart_state_suspends_fence(control);
 }
 
 void control_add_unready_reason(struct buffer *why, const char *reason)

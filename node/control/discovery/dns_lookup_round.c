@@ -25,7 +25,7 @@ struct dns_lookup_round {
     struct dns_lookup_round **slot;
     unsigned pending; /* lookups, and one more while they are being started */
     struct dns_lookup *srv_lookup;
-    struct dns_found *srv; /* owned copy of the SRV result, or NULL */
+    struct dns_result *srv; /* owned copy of the SRV result, or NULL */
     struct discover_finding finding;
     struct discover_targets targets;
     struct host hosts[DISCOVER_TARGETS_MAX];
@@ -33,7 +33,7 @@ struct dns_lookup_round {
 };
 
 /* Keeps the worst result and the smallest TTL. Returns whether `found` has new records. */
-static bool note_result(struct dns_lookup_round *round, const struct dns_found *found)
+static bool note_result(struct dns_lookup_round *round, const struct dns_result *found)
 {
     static const enum discover_result results[DNS_RESULTS] = {
         [DNS_OK] = DISCOVER_OK,
@@ -63,7 +63,7 @@ static void release(struct dns_lookup_round *round)
         round->finding.dropped = round->finding.set.dropped + round->targets.dropped;
         round->found(round->owner, &round->finding);
     }
-    dns_found_unref(round->srv);
+    dns_result_unref(round->srv);
     free(round);
 }
 
@@ -96,7 +96,7 @@ static bool take_additional(const struct host *host)
 }
 
 /* The target's own records come first: an additional section may be incomplete. */
-static void take_addresses(const struct host *host, const struct dns_found *found)
+static void take_addresses(const struct host *host, const struct dns_result *found)
 {
     struct dns_lookup_round *round = host->round;
     struct discover_set *set = &round->finding.set;
@@ -114,7 +114,7 @@ static void take_addresses(const struct host *host, const struct dns_found *foun
         discover_set_keep(set, round->before, host->common.target, true);
 }
 
-static void on_addresses(void *owner, const struct dns_found *found, uint64_t valid_ms)
+static void on_addresses(void *owner, const struct dns_result *found, uint64_t valid_ms)
 {
     struct host *host = owner;
     (void)valid_ms;
@@ -164,11 +164,11 @@ static void look_up_host(struct dns_lookup_round *round, const char *name, bool 
 }
 
 /* A target is a fully qualified name, so the search list does not apply (RFC 2782). */
-static void take_targets(struct dns_lookup_round *round, const struct dns_found *found)
+static void take_targets(struct dns_lookup_round *round, const struct dns_result *found)
 {
     round->finding.is_withdrawn = found->count == 1 && found->records[0].target[0] == '\0';
-    round->srv = dns_found_new(DNS_OK);
-    if (round->srv != NULL && !dns_found_add_all(round->srv, found, 0))
+    round->srv = dns_result_new(DNS_OK);
+    if (round->srv != NULL && !dns_result_add_all(round->srv, found, 0))
         note_result(round, NULL);
     for (size_t i = 0; i < found->count; i++)
         if (found->records[i].type == DNS_RECORD_SRV &&
@@ -184,7 +184,7 @@ static void take_targets(struct dns_lookup_round *round, const struct dns_found 
     }
 }
 
-static void on_targets(void *owner, const struct dns_found *found, uint64_t valid_ms)
+static void on_targets(void *owner, const struct dns_result *found, uint64_t valid_ms)
 {
     struct dns_lookup_round *round = owner;
     (void)valid_ms;

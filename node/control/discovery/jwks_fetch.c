@@ -12,7 +12,7 @@
 #include "model/formats/units.h"
 #include "net/http/http_client.h"
 #include "node/control/discovery/jwks_cache.h"
-#include "node/policy/key_demand.h"
+#include "node/policy/jwks_unknown_keys.h"
 #include "pki/certificate.h"
 
 #include <jansson.h>
@@ -32,7 +32,7 @@ struct issuer {
     struct list_link link;
     struct jwks_fetch *jwks_fetch;
     char name[64];
-    struct key_demand wanted;
+    struct jwks_unknown_keys wanted;
     bool is_followed;         /* it is in the catalog, and its keys are to be fetched */
     uint64_t of_revision;     /* of the object */
     struct slice issuer, url; /* owned; empty url: use discovery */
@@ -55,7 +55,7 @@ struct issuer {
 struct lent {
     char name[64];
     struct jwks *jwks;
-    struct key_demand *wanted;
+    struct jwks_unknown_keys *wanted;
     char why[160]; /* the last fetch failed; empty if it did not */
 };
 
@@ -104,7 +104,7 @@ static void fail(struct issuer *issuer, const char *why)
 {
     uint64_t wait_ms = RETRY_MS << (issuer->failures < 10 ? issuer->failures : 10);
 
-    key_demand_end_fetch(&issuer->wanted, true, false);
+    jwks_unknown_keys_end_fetch(&issuer->wanted, true, false);
     issuer->was_asked = true;
     snprintf(issuer->why, sizeof issuer->why, "%.159s", why);
     issuer->due_ms =
@@ -188,7 +188,7 @@ static void succeed(struct issuer *issuer, struct slice body)
                   LOG_MESSAGE("fetching the JWKS succeeds again"));
     jwks_cache_put(issuer->jwks_fetch->cache, issuer->name,
                    &(struct jwks_cache_entry){issuer->source_hash, time_wall_ms(), body});
-    key_demand_end_fetch(&issuer->wanted, false, jwks == NULL);
+    jwks_unknown_keys_end_fetch(&issuer->wanted, false, jwks == NULL);
     issuer->was_asked = true;
     issuer->failures = 0;
     issuer->text_hash = hash;
@@ -307,7 +307,7 @@ static void ask(struct issuer *issuer, uint64_t now_ms)
     struct slice from = issuer->issuer;
     struct error err = ERROR_NONE;
 
-    key_demand_begin_fetch(&issuer->wanted);
+    jwks_unknown_keys_begin_fetch(&issuer->wanted);
     issuer->begun_ms = now_ms;
     issuer->retry_after_until_ms = 0;
     if (!read_authority(issuer, &err)) {
@@ -555,7 +555,7 @@ void jwks_fetch_emit(const struct jwks_fetch *jwks_fetch, const struct resource 
 
 /* Runs on the thread pool. */
 static enum result get(void *owner, const struct resource *resource, struct jwks **ret_jwks,
-                       struct key_demand **ret_wanted, struct error *err)
+                       struct jwks_unknown_keys **ret_wanted, struct error *err)
 {
     const struct jwks_fetch *jwks_fetch = owner;
 

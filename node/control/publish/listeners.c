@@ -11,8 +11,8 @@
 #include "model/catalog/config_limits.h"
 #include "net/socket/address.h"
 #include "node/control/core/control_internal.h"
+#include "node/control/core/hot_restart_state.h"
 #include "node/control/core/node_status.h"
-#include "node/control/core/restart.h"
 #include "node/control/publish/publish.h"
 
 #include <errno.h>
@@ -428,7 +428,7 @@ static void on_tick_2s(struct control *control, uint64_t now_ms)
 static bool check_ready(const struct control *control, struct buffer *why)
 {
     const bool is_old_process_serving =
-        restart_was_ready() && publish_state(control)->failure[0] == '\0';
+        hot_restart_state_was_ready() && publish_state(control)->failure[0] == '\0';
     const bool has_config = control->nodes.state.applied != 0 &&
                             (control->is_serving || is_old_process_serving);
     const unsigned failed = listeners_blocking_readiness(control);

@@ -13,8 +13,8 @@
 #include "model/kinds/kind_cluster.h"
 #include "model/kinds/kind_region.h"
 #include "node/control/cluster/members.h"
+#include "node/control/core/hot_restart_state.h"
 #include "node/control/core/request.h"
-#include "node/control/core/restart.h"
 #include "raft/fsm/regions.h"
 #include "raft/fsm/verdicts.h"
 #include "resilience/breaker/egress_breaker.h"
@@ -291,8 +291,8 @@ static void observe_regions(struct control *control, struct region_act *act,
         bool is_gateway = line->node != NULL && !nodes_is_witness(line->node);
         *site = (struct reachability_site){
             .region = slice_from_string(is_gateway ? line->node->region : ""),
-            .is_heard =
-                line->is_reachable || restart_is_peer_restarting(control, line->id)};
+            .is_heard = line->is_reachable ||
+                        hot_restart_state_is_peer_restarting(control, line->id)};
         for (size_t j = 0; j < list.count && j < REACHABILITY_SITES_MAX; j++) {
             for (unsigned k = 0; k < line->hears_count; k++) {
                 if (line->reachable_peers[k] == list.lines[j].id)

@@ -45,9 +45,9 @@ enum endpoint_health endpoint_health_of(const struct target_service *service,
 
 const char *endpoint_dns_failure(const struct target_endpoint *endpoint)
 {
-    const enum dns_result result = dns_failures_get(endpoint->host);
+    const enum dns_status result = dns_failures_get(endpoint->host);
 
-    return result == DNS_OK ? NULL : dns_found_result_text(result);
+    return result == DNS_OK ? NULL : dns_status_text(result);
 }
 
 const char *endpoint_health_name(enum endpoint_health health)

@@ -9,9 +9,9 @@
 #include "model/formats/units.h"
 #include "model/kinds/kind_cluster.h"
 #include "node/control/cluster/members.h"
+#include "node/control/core/hot_restart_state.h"
 #include "node/control/core/node_status.h"
 #include "node/control/core/ports.h"
-#include "node/control/core/restart.h"
 #include "node/control/publish/publish.h"
 #include "node/control/traffic/cordon.h"
 #include "node/control/traffic/region.h"
@@ -106,9 +106,9 @@ struct slice steering_peer_status(const struct control *control,
 {
     if (peer->status.size > 0 &&
         (node_table_is_heard(peer->connected, peer->seen_ms, control_now_ms(control)) ||
-         restart_is_peer_restarting(control, peer->id)))
+         hot_restart_state_is_peer_restarting(control, peer->id)))
         return peer->status;
-    return restart_peer_status(peer->id);
+    return hot_restart_state_peer_status(peer->id);
 }
 
 static void describe_peer(const struct control *control, const struct node_entry *entry,
@@ -116,7 +116,7 @@ static void describe_peer(const struct control *control, const struct node_entry
                           uint64_t now_ms)
 {
     const struct member_view *view = control->view;
-    struct slice host, status = restart_peer_status(entry->id);
+    struct slice host, status = hot_restart_state_peer_status(entry->id);
     uint16_t port;
 
     node->is_heard = status.size > 0;
@@ -254,7 +254,7 @@ static void follow_readiness(struct control *control, bool has_company, uint64_t
         steering->has_started = steering->is_seasoned || control->nodes.count == 1;
         headroom_start(&steering->headroom, !steering->has_started, now_ms);
         if (steering->is_seasoned)
-            steering->headroom.since_ms = restart_slow_start_ms();
+            steering->headroom.since_ms = hot_restart_state_slow_start_ms();
         steering->is_seasoned = false;
     }
     if (steering->has_started ||
@@ -417,8 +417,9 @@ static void close_ports(void)
 static enum result open_responder(struct control *control, struct error *err)
 {
     struct steering *steering = control->steering;
-    const bool needs_steer_config =
-        !control->is_started && restart_is_resumed() && control->options.dns_listen != NULL;
+    const bool needs_steer_config = !control->is_started &&
+                                    hot_restart_state_is_resumed() &&
+                                    control->options.dns_listen != NULL;
     const struct responder_options options = {
         .dns_listen = control->options.dns_listen,
         .agent_listen = control->options.agent_listen,
@@ -510,8 +511,8 @@ static enum result steering_open(struct control *control, bool is_seasoned,
     control->steering = steering;
     steering->is_seasoned = is_seasoned;
     steering->lookup.owner = control;
-    restart_resume();
-    steering->has_settled = restart_knows_peers();
+    hot_restart_state_resume();
+    steering->has_settled = hot_restart_state_knows_peers();
     steering->retry_ms = UINT64_MAX; /* the first update only prepares the responses */
     steering_update(control);
     steering->retry_ms = 0;
@@ -572,7 +573,8 @@ static void on_tick(struct control *control, uint64_t now_ms)
 
 static void on_hand_over(struct control *control)
 {
-    restart_save(control, control->steering->headroom.since_ms, steering_peer_status);
+    hot_restart_state_save(control, control->steering->headroom.since_ms,
+                           steering_peer_status);
 }
 
 static void module_describe_self(const struct control *control, struct member_line *line)

@@ -3,7 +3,7 @@
 
 #include "base/unpack.h"
 #include "model/formats/units.h"
-#include "node/control/core/restart.h"
+#include "node/control/core/hot_restart_state.h"
 #include "node/control/publish/listeners.h"
 #include "node/control/publish/publish.h"
 
@@ -63,7 +63,7 @@ static void steering_pack(struct control *control, struct buffer *status)
 
     steering_load(control, &load);
     pack_text(status, SLICE("restarting"));
-    pack_bool(status, restart_is_under_way(control));
+    pack_bool(status, hot_restart_state_is_under_way(control));
     pack_text(status, SLICE("busy"));
     pack_u64(status, load.busy);
     pack_text(status, SLICE("rate"));

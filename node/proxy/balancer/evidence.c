@@ -22,7 +22,7 @@ static uint64_t age_ms(const struct worker *worker, uint64_t since_ms)
 
 static bool was_paused(const struct worker *worker, uint64_t began_ms)
 {
-    return pause_distorts(&worker->pause, began_ms, age_ms(worker, began_ms));
+    return stall_detect_distorts(&worker->stalls, began_ms, age_ms(worker, began_ms));
 }
 
 /* ---- deadlines ---- */
@@ -84,7 +84,7 @@ uint64_t evidence_waited_ms(const struct exchange *exchange)
     if (exchange->phase == PHASE_SENT && (waits_for_body(exchange) || !is_sent(exchange)))
         return 0;
     return age_ms(exchange->worker,
-                  since_ms + pause_since_ms(&exchange->worker->pause, since_ms));
+                  since_ms + stall_detect_since_ms(&exchange->worker->stalls, since_ms));
 }
 
 /* ---- outcomes ---- */
@@ -175,7 +175,8 @@ static bool reports_deadline(const struct exchange *exchange,
 void evidence_read_response(struct exchange *exchange, const struct http_message *message)
 {
     const uint64_t began_ms = exchange->attempt_ms, took_ms = exchange->took_us / 1000;
-    const bool is_distorted = pause_distorts(&exchange->worker->pause, began_ms, took_ms);
+    const bool is_distorted =
+        stall_detect_distorts(&exchange->worker->stalls, began_ms, took_ms);
     const uint64_t sending_ms = upload_ms(exchange);
 
     exchange->is_response_evidence =

@@ -8,7 +8,7 @@
  *   - a request that was not sent, or was sent with most of its timeout already spent;
  *   - the gateway's own lack of descriptors, ports or memory;
  *   - a kept-alive connection that the upstream closed, GOAWAY and REFUSED_STREAM;
- *   - time in which the gateway was paused (pause.h).
+ *   - time in which the gateway was paused (stall_detect.h).
  * The worker's thread only. */
 #ifndef GW_NODE_PROXY_BALANCER_EVIDENCE_H
 #define GW_NODE_PROXY_BALANCER_EVIDENCE_H

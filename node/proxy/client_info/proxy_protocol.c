@@ -2,7 +2,7 @@
  * vouches for the client's address, but not for what that client claims about others. */
 #include "node/proxy/client_info/proxy_protocol.h"
 
-#include "http/proxy_header.h"
+#include "http/proxy_protocol_header.h"
 #include "net/socket/address.h"
 
 #include <arpa/inet.h>
@@ -51,12 +51,12 @@ enum proxy_protocol_result proxy_protocol_read(struct worker *worker,
                                                struct client_info *peer, struct slice *data)
 {
     struct worker_listener *listener = peer->listener;
-    struct proxy_header header;
+    struct proxy_protocol_header header;
 
-    switch (proxy_header_parse(*data, listener->config->proxy_versions, &header)) {
-    case PROXY_HEADER_MORE:
+    switch (proxy_protocol_header_parse(*data, listener->config->proxy_versions, &header)) {
+    case PROXY_PROTOCOL_HEADER_MORE:
         return PROXY_PROTOCOL_MORE;
-    case PROXY_HEADER_DONE:
+    case PROXY_PROTOCOL_HEADER_DONE:
         *data = slice_from(*data, header.size);
         if (header.has_source) {
             set_ip(peer, header.source, header.is_ip6);
@@ -66,15 +66,15 @@ enum proxy_protocol_result proxy_protocol_read(struct worker *worker,
             peer->has_target = true;
         }
         return PROXY_PROTOCOL_DONE;
-    case PROXY_HEADER_BAD:
+    case PROXY_PROTOCOL_HEADER_BAD:
         break;
     }
     worker_metrics_proxy_refused(&worker->counts, slice_from_string(listener->name));
     return PROXY_PROTOCOL_BAD;
 }
 
-bool proxy_protocol_find_target(const struct client_info *peer, struct proxy_header *header,
-                                bool *ret_is_ip6)
+bool proxy_protocol_find_target(const struct client_info *peer,
+                                struct proxy_protocol_header *header, bool *ret_is_ip6)
 {
     struct address address;
     if (peer->has_target) {
@@ -95,7 +95,7 @@ bool proxy_protocol_find_target(const struct client_info *peer, struct proxy_hea
 
 void proxy_protocol_copy_peer(const struct client_info *peer, struct client_info *ret_copy)
 {
-    struct proxy_header header = {.size = 0};
+    struct proxy_protocol_header header = {.size = 0};
 
     *ret_copy = (struct client_info){
         .is_ip6 = peer->is_ip6, .port = peer->port, .has_target = true};
@@ -124,8 +124,9 @@ bool proxy_protocol_write(struct conn *conn, unsigned version,
 
     if (peer == NULL) /* the gateway's own connection: LOCAL or UNKNOWN */
         peer = &none;
-    struct proxy_header header = {.is_ip6 = peer->is_ip6, .source_port = peer->port};
-    char out[PROXY_HEADER_V1_MAX + 1];
+    struct proxy_protocol_header header = {.is_ip6 = peer->is_ip6,
+                                           .source_port = peer->port};
+    char out[PROXY_PROTOCOL_HEADER_V1_MAX + 1];
     bool target_is_ip6;
 
     memcpy(header.source, peer->ip, sizeof header.source);
@@ -135,6 +136,7 @@ bool proxy_protocol_write(struct conn *conn, unsigned version,
         widen(peer->is_ip6 ? header.target : header.source);
         header.is_ip6 = true;
     }
-    size_t size = proxy_header_write(&header, (enum proxy_header_versions)version, out);
+    size_t size = proxy_protocol_header_write(
+        &header, (enum proxy_protocol_header_versions)version, out);
     return conn_first(conn, slice_of(out, size));
 }

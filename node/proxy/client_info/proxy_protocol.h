@@ -4,7 +4,7 @@
 #ifndef GW_NODE_PROXY_CLIENT_INFO_PROXY_PROTOCOL_H
 #define GW_NODE_PROXY_CLIENT_INFO_PROXY_PROTOCOL_H
 
-#include "http/proxy_header.h"
+#include "http/proxy_protocol_header.h"
 #include "node/proxy/client_info/client_info.h"
 
 enum proxy_protocol_result { PROXY_PROTOCOL_MORE, PROXY_PROTOCOL_DONE, PROXY_PROTOCOL_BAD };
@@ -17,11 +17,11 @@ bool proxy_protocol_is_due(const struct client_info *peer);
 enum proxy_protocol_result
 proxy_protocol_read(struct worker *worker, struct client_info *peer, struct slice *data);
 /* Fills the header's target with the address and port that the client connected to. */
-bool proxy_protocol_find_target(const struct client_info *peer, struct proxy_header *header,
-                                bool *ret_is_ip6);
+bool proxy_protocol_find_target(const struct client_info *peer,
+                                struct proxy_protocol_header *header, bool *ret_is_ip6);
 /* Queues a header as the first bytes of an upstream connection, before it connects.
- * `version`: enum proxy_header_versions. `client_info` is NULL for a connection without a
- * client. Returns false if out of memory. */
+ * `version`: enum proxy_protocol_header_versions. `client_info` is NULL for a connection
+ * without a client. Returns false if out of memory. */
 bool proxy_protocol_write(struct conn *conn, unsigned version,
                           const struct client_info *peer);
 /* Copies what proxy_protocol_write() needs, for use after the client's connection has

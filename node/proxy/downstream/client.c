@@ -7,7 +7,7 @@
 #include "model/kinds/kind_listener.h"
 #include "net/tls/tls_server.h"
 #include "node/proxy/client_info/proxy_protocol.h"
-#include "node/proxy/downstream/client_time.h"
+#include "node/proxy/downstream/client_timeouts.h"
 #include "node/proxy/downstream/h2_session.h"
 #include "node/proxy/downstream/revocation_scan.h"
 #include "node/proxy/downstream/tls_passthrough.h"
@@ -93,7 +93,7 @@ void client_abort(struct client *client)
 
 enum conn_result client_send(struct client *client, uv_buf_t *bufs, unsigned count)
 {
-    return client_time_watch_stall(client, conn_send(&client->conn, bufs, count, NULL));
+    return client_timeouts_watch_stall(client, conn_send(&client->conn, bufs, count, NULL));
 }
 
 static enum conn_result send_raw(struct downstream *downstream, uv_buf_t *bufs,
@@ -107,8 +107,8 @@ static void shut_down(struct downstream *downstream)
     struct client *client = client_of_downstream(downstream);
 
     conn_shutdown(&client->conn);
-    client_time_watch_stall(client,
-                            conn_is_writing(&client->conn) ? CONN_QUEUED : CONN_SENT);
+    client_timeouts_watch_stall(client,
+                                conn_is_writing(&client->conn) ? CONN_QUEUED : CONN_SENT);
 }
 
 static enum conn_result send_response(struct downstream *downstream,
@@ -128,8 +128,8 @@ static enum conn_result send_response(struct downstream *downstream,
         return downstream->type->is_writing(downstream) ? CONN_QUEUED : CONN_SENT;
     if (send_vec_is_whole(send_vec) && downstream->exchange != NULL &&
         downstream->exchange->body_done)
-        return client_time_watch_stall(client,
-                                       conn_send_whole(&client->conn, bufs, count, NULL));
+        return client_timeouts_watch_stall(
+            client, conn_send_whole(&client->conn, bufs, count, NULL));
     return client_send(client, bufs, count);
 }
 
@@ -153,7 +153,7 @@ void client_end(struct client *client)
     }
     conn_shutdown(&client->conn);
     conn_set_bulk(&client->conn, false);
-    client_time_linger(client);
+    client_timeouts_linger(client);
     if (!conn_read(&client->conn))
         client_close(client);
 }
@@ -171,7 +171,7 @@ static void on_drained(struct conn *conn, int error)
     else if (client->session != NULL)
         h2_session_drained(client->session);
     else if (client->downstream.exchange != NULL) {
-        client_time_watch_drained(client);
+        client_timeouts_watch_drained(client);
         exchange_drained(client->downstream.exchange);
     }
 }
@@ -252,7 +252,7 @@ static bool parse(struct client *client, struct slice *data)
     }
     exchange_begin(&client->downstream, message, &rest);
     block_give(&worker->blocks, state);
-    client_time_watch_body(client);
+    client_timeouts_watch_body(client);
     client->conn.will_respond =
         client->downstream.exchange != NULL && client->downstream.exchange->body_done;
     *data = rest;
@@ -291,7 +291,7 @@ static void feed(struct client *client, struct slice data)
 static void set_reading(struct client *client)
 {
     if (client->conn.has_fin || client->downstream.is_at_end)
-        client_time_watch_half_close(client);
+        client_timeouts_watch_half_close(client);
     if (!client->conn.is_open || client->downstream.is_at_end ||
         client->state == CLIENT_LINGER)
         return;
@@ -362,7 +362,7 @@ static void exchange_done(struct downstream *downstream)
         return;
     }
     client->state = CLIENT_IDLE;
-    client_time_watch_idle(client);
+    client_timeouts_watch_idle(client);
     resume(client);
 }
 
@@ -416,7 +416,7 @@ static void on_end(struct client *client, int error)
     }
     if (error == UV_EOF && exchange != NULL && needs_no_more(exchange) &&
         client->state != CLIENT_LINGER) {
-        client_time_watch_half_close(client);
+        client_timeouts_watch_half_close(client);
         return;
     }
     client_close(client);
@@ -433,7 +433,7 @@ static void on_hung_up(struct conn *conn, bool has_failed)
     if (has_failed)
         client_close(client);
     else
-        client_time_watch_half_close(client);
+        client_timeouts_watch_half_close(client);
 }
 
 /* HTTP/2 with prior knowledge: whether the bytes so far match the client preface. */
@@ -545,7 +545,7 @@ static void take(struct client *client, struct slice data)
     else if (client->state != CLIENT_LINGER)
         receive(client, data);
     else if (client->linger_until_ms != 0)
-        client_time_linger(client);
+        client_timeouts_linger(client);
 }
 
 /* Processes the bytes after the PROXY protocol header as if they had just been read. */
@@ -678,7 +678,7 @@ void client_open(struct acceptor *acceptor, int fd)
     client->downstream = (struct downstream){
         .type = &downstream_type, .worker = worker, .peer = &client->peer};
     list_init(&client->peer.kept);
-    deadline_init(&client->deadline, &worker->loop, client_time_due);
+    deadline_init(&client->deadline, &worker->loop, client_timeouts_due);
     conn_init(&client->conn, &worker->io, &events);
     acceptor->client_count++;
     worker->client_count++;

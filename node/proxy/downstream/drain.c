@@ -3,7 +3,7 @@
  * delay is closed with the listening sockets. */
 #include "node/proxy/downstream/drain.h"
 
-#include "node/proxy/downstream/client_time.h"
+#include "node/proxy/downstream/client_timeouts.h"
 #include "node/proxy/downstream/h2_session.h"
 #include "node/proxy/worker/drain_report.h"
 
@@ -14,7 +14,7 @@ static void close_sockets(struct worker *worker)
         acceptor_close(container_of(link, struct acceptor, link));
     }
     list_each (&worker->clients, link) {
-        client_time_dismiss(container_of(link, struct client, link));
+        client_timeouts_dismiss(container_of(link, struct client, link));
     }
     drain_report_if_idle(worker);
 }

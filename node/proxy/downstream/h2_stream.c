@@ -217,9 +217,10 @@ static void on_window(struct deadline *deadline, uint64_t now_ms)
     if (is_held(stream) || exchange_excuses_slow_body(exchange) ||
         stream->session->shut_ms >= stream->pace.began_ms)
         min_body_rate_excuse(&stream->pace);
-    min_body_rate_discount(&stream->pace,
-                           pause_since_ms(&exchange->worker->pause, stream->pace.began_ms),
-                           config_of(stream)->body_grace_ms, now_ms);
+    min_body_rate_discount(
+        &stream->pace,
+        stall_detect_since_ms(&exchange->worker->stalls, stream->pace.began_ms),
+        config_of(stream)->body_grace_ms, now_ms);
     if (min_body_rate_holds(&stream->pace, config_of(stream)->body_rate,
                             config_of(stream)->body_grace_ms, now_ms)) {
         begin_window(stream, now_ms);

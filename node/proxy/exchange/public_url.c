@@ -81,7 +81,7 @@ const struct http_message *public_url_add_host(struct exchange *exchange,
                                                const struct http_message *message)
 {
     struct http_message *copy = arena_alloc(&exchange->arena, sizeof *copy);
-    struct proxy_header local;
+    struct proxy_protocol_header local;
     char ip[INET6_ADDRSTRLEN];
     bool is_ip6;
 

@@ -3,7 +3,7 @@
 #include "node/proxy/filters/auth_methods.h"
 
 #include "http/fields.h"
-#include "node/policy/key_demand.h"
+#include "node/policy/jwks_unknown_keys.h"
 #include "node/proxy/filters/forward_auth.h"
 #include "node/proxy/filters/password_check.h"
 #include "pki/base64.h"
@@ -224,7 +224,7 @@ static enum jwt_result verify(struct auth_ctx *auth_ctx, const struct jwt *jwt,
         seen->keys = keys->jwks->id;
         memcpy(seen->hash, hash, sizeof hash);
     } else if (result == JWT_UNKNOWN_KEY && keys->wanted != NULL) {
-        auth_ctx->is_unchecked |= !key_demand_add(keys->wanted, jwt->kid);
+        auth_ctx->is_unchecked |= !jwks_unknown_keys_add(keys->wanted, jwt->kid);
     } else if (result == JWT_BAD_SIGNATURE && jwt->kid.size == 0 && keys->wanted != NULL) {
         /* Without a key id, a rotated key looks like a wrong signature. */
         auth_ctx->is_unchecked |= atomic_load(&keys->wanted->is_failing);

@@ -66,7 +66,7 @@ void attempt_end(struct exchange *exchange, enum outcome outcome, bool keep)
     uint64_t at_us = io_batch_now_us(&exchange->worker->io);
     uint64_t took_us =
         exchange->took_us > 0 ? exchange->took_us : at_us - exchange->attempt_us;
-    pause_check(exchange->worker, &exchange->worker->pause, at_us / 1000);
+    stall_detect_check(exchange->worker, &exchange->worker->stalls, at_us / 1000);
     const enum outcome evidence = evidence_outcome(exchange, outcome);
     pick_endpoint_record(exchange, evidence, at_us);
     if (evidence == OUTCOME_TIMEOUT && exchange->took_us == 0)
@@ -147,7 +147,7 @@ static uint64_t per_try_due_ms(const struct exchange *exchange)
     return per_try_ms == 0
                ? UINT64_MAX
                : exchange->attempt_ms + per_try_ms +
-                     pause_since_ms(&exchange->worker->pause, exchange->attempt_ms);
+                     stall_detect_since_ms(&exchange->worker->stalls, exchange->attempt_ms);
 }
 
 static void send_head(struct exchange *exchange)

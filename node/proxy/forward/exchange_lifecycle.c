@@ -56,7 +56,7 @@ struct exchange *exchange_take(struct downstream *downstream)
     exchange->phase = PHASE_WAIT;
     exchange->consumer = client_info_subject(downstream->peer);
     exchange->started_us = io_batch_read_clock(&worker->io);
-    pause_check(worker, &worker->pause, exchange->started_us / 1000);
+    stall_detect_check(worker, &worker->stalls, exchange->started_us / 1000);
     overload_note(&worker->overload, exchange->started_us, worker_now_ms(worker));
     downstream->exchange = exchange;
     worker->exchange_count++;
@@ -120,8 +120,8 @@ static void record_route_stats(const struct exchange *exchange, uint64_t took_us
 
     if (plan == NULL || plan->route_stat == 0)
         return;
-    const uint64_t paused_us =
-        1000 * pause_since_ms(&exchange->worker->pause, exchange->started_us / 1000);
+    const uint64_t paused_us = 1000 * stall_detect_since_ms(&exchange->worker->stalls,
+                                                            exchange->started_us / 1000);
     took_us -= paused_us < took_us ? paused_us : took_us;
     route_stats_add(&exchange->worker->shared_counters->route_stats, plan->route_stat,
                     exchange->status, took_us,

@@ -64,7 +64,7 @@ static void record_response(struct exchange *exchange, const struct http_message
     struct service_live *live = exchange->service->live;
     uint64_t now_us = io_batch_now_us(&exchange->worker->io);
     exchange->took_us = now_us > exchange->attempt_us ? now_us - exchange->attempt_us : 1;
-    pause_check(exchange->worker, &exchange->worker->pause, now_us / 1000);
+    stall_detect_check(exchange->worker, &exchange->worker->stalls, now_us / 1000);
     evidence_read_response(exchange, message);
     exchange->grpc_status = exchange->is_grpc ? read_grpc_status(message) : 0;
     hang_read_response(exchange, message->status);

@@ -55,7 +55,7 @@ static enum outcome evidence_of(struct subrequest *subrequest, enum outcome outc
                                              .was_reused = subrequest->was_reused,
                                              .is_unprocessed = subrequest->is_unprocessed};
 
-    pause_check(worker, &worker->pause, time_monotonic_ms());
+    stall_detect_check(worker, &worker->stalls, time_monotonic_ms());
     return subrequest->has_local_error ? OUTCOME_CANCELLED
                                        : evidence_failure(worker, &attempt, outcome);
 }

@@ -24,7 +24,7 @@ void deadline_init(struct deadline *deadline, struct loop *loop, deadline_fn pas
 void deadline_set(struct deadline *deadline, uint64_t due_ms);
 /* Removes it from the wheel. Call it before the memory is freed. */
 void deadline_stop(struct deadline *deadline);
-/* Moves all deadlines of the loop to a later time, after a pause (pause.h). */
+/* Moves all deadlines of the loop to a later time, after a pause (stall_detect.h). */
 void deadline_postpone_all(struct loop *loop, uint64_t by_ms);
 /* `by_ms` after `due_ms`, which may be UINT64_MAX for "never". */
 static inline uint64_t deadline_later(uint64_t due_ms, uint64_t by_ms)

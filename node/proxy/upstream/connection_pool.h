@@ -48,8 +48,8 @@ struct endpoint {
     bool is_common;             /* connections are counted there too */
     /* From the newest config; 0: none. */
     uint32_t idle_ms, request_limit, connection_limit, h2_stream_window;
-    uint8_t
-        proxy_protocol_version; /* enum proxy_header_versions: the PROXY header to send */
+    uint8_t proxy_protocol_version; /* enum proxy_protocol_header_versions: the PROXY header
+                                       to send */
     struct list_link in_idle, in_unused;
     uint64_t unused_since_ms;
     /* See endpoint_drain.h. */

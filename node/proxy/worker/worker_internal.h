@@ -21,8 +21,8 @@
 #include "node/proxy/worker/limit_report.h"
 #include "node/proxy/worker/memory_limit.h"
 #include "node/proxy/worker/overload.h"
-#include "node/proxy/worker/pause.h"
 #include "node/proxy/worker/revocation.h"
+#include "node/proxy/worker/stall_detect.h"
 #include "node/proxy/worker/worker.h"
 #include "node/proxy/worker/worker_metrics.h"
 
@@ -136,7 +136,7 @@ struct worker {
     uv_prepare_t prepare;
     struct loop loop;
     struct rng rng;
-    struct pause pause;
+    struct stall_detect stalls;
     struct wheel_timer sweep;
     uint64_t swept_ms;       /* when the last sweep ran */
     uint64_t worst_lag_ms;   /* of the loop, since then */

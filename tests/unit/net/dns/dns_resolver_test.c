@@ -44,13 +44,12 @@ static int set_up(void **state)
     return 0;
 }
 
-static void on_found(void *owner, const struct dns_found *found, uint64_t valid_ms)
+static void on_found(void *owner, const struct dns_result *found, uint64_t valid_ms)
 {
     char *out = owner, ip[INET6_ADDRSTRLEN];
 
     last_valid_ms = valid_ms;
-    snprintf(out, 256, "%s",
-             found == NULL ? "cancelled" : dns_found_result_text(found->result));
+    snprintf(out, 256, "%s", found == NULL ? "cancelled" : dns_status_text(found->result));
     for (size_t i = 0; found != NULL && i < found->count; i++) {
         inet_ntop(found->records[i].type == DNS_RECORD_A ? AF_INET : AF_INET6,
                   found->records[i].address, ip, sizeof ip);

@@ -1,7 +1,7 @@
 /* When an issuer is asked for its keys, and how long they are used: in simulated time. The
  * linker puts the test in place of the clock, the timer and the HTTP client (--wrap). */
 #include "node/control/discovery/jwks_fetch.h"
-#include "node/policy/key_demand.h"
+#include "node/policy/jwks_unknown_keys.h"
 
 #include "base/time.h"
 #include "node/control/discovery/jwks_cache.h"
@@ -115,7 +115,7 @@ static bool knows(const char *kid)
 {
     const struct compile_keys *keys = jwks_fetch_lend(jwks_fetch);
     struct jwks *jwks = NULL;
-    struct key_demand *wanted;
+    struct jwks_unknown_keys *wanted;
     struct error err;
     const bool is_known = keys->get(keys->owner, catalog_any(&catalog, KIND_JWKS), &jwks,
                                     &wanted, &err) == GW_OK &&
@@ -123,7 +123,7 @@ static bool knows(const char *kid)
 
     jwks_unref(jwks);
     if (!is_known)
-        key_demand_add(wanted, SLICE("unknown"));
+        jwks_unknown_keys_add(wanted, SLICE("unknown"));
     return is_known;
 }
 

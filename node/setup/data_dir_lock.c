@@ -1,4 +1,4 @@
-#include "node/setup/claim.h"
+#include "node/setup/data_dir_lock.h"
 
 #include "base/dir.h"
 #include "pki/ca_history.h"
@@ -43,51 +43,51 @@ static bool is_ignored(const char *name)
 }
 
 /* Like mkdir -p. Returns 0 or an errno. */
-static int make_directories(struct claim *claim)
+static int make_directories(struct data_dir_lock *lock)
 {
-    const size_t size = strlen(claim->data_dir);
+    const size_t size = strlen(lock->data_dir);
     char path[DIRECTORY_PATH];
 
     for (size_t end = 1; end <= size; end++) {
-        if (end < size && claim->data_dir[end] != '/')
+        if (end < size && lock->data_dir[end] != '/')
             continue;
-        snprintf(path, sizeof path, "%.*s", (int)end, claim->data_dir);
-        const bool is_last = end + strspn(claim->data_dir + end, "/") == size;
+        snprintf(path, sizeof path, "%.*s", (int)end, lock->data_dir);
+        const bool is_last = end + strspn(lock->data_dir + end, "/") == size;
         if (access(path, F_OK) == 0)
             continue;
         if (mkdir(path, is_last ? 0700 : 0755) != 0 && errno != EEXIST)
             return errno;
-        if (claim->first_made_size == 0)
-            claim->first_made_size = end;
+        if (lock->first_made_size == 0)
+            lock->first_made_size = end;
     }
     return 0;
 }
 
 /* rmdir() leaves a directory that is not empty. */
-static void remove_made_directories(const struct claim *claim)
+static void remove_made_directories(const struct data_dir_lock *lock)
 {
-    const size_t size = strlen(claim->data_dir);
+    const size_t size = strlen(lock->data_dir);
     char path[DIRECTORY_PATH];
 
-    for (size_t end = size; claim->first_made_size != 0 && end >= claim->first_made_size;
+    for (size_t end = size; lock->first_made_size != 0 && end >= lock->first_made_size;
          end--) {
-        if (end < size && claim->data_dir[end] != '/')
+        if (end < size && lock->data_dir[end] != '/')
             continue;
-        snprintf(path, sizeof path, "%.*s", (int)end, claim->data_dir);
+        snprintf(path, sizeof path, "%.*s", (int)end, lock->data_dir);
         rmdir(path);
     }
 }
 
-enum result claim_open(struct claim *claim, const char *data_dir, bool may_create,
-                       struct error *err)
+enum result data_dir_lock_open(struct data_dir_lock *lock, const char *data_dir,
+                               bool may_create, struct error *err)
 {
     struct stat info;
 
-    *claim = (struct claim){.data_dir = data_dir, .fd = -1};
-    snprintf(claim->marker, sizeof claim->marker, "%s/" MARKER, data_dir);
-    int failure = may_create ? make_directories(claim) : 0;
+    *lock = (struct data_dir_lock){.data_dir = data_dir, .fd = -1};
+    snprintf(lock->marker, sizeof lock->marker, "%s/" MARKER, data_dir);
+    int failure = may_create ? make_directories(lock) : 0;
     if (failure != 0) {
-        remove_made_directories(claim);
+        remove_made_directories(lock);
         return error_set(err, GW_FOREIGN,
                          "cannot create the data directory '%s': %s; " NEXT_WRITABLE,
                          data_dir, strerror(failure));
@@ -113,28 +113,28 @@ enum result claim_open(struct claim *claim, const char *data_dir, bool may_creat
                          "--data-dir on a local file system",
                          data_dir, strerror(failure));
     }
-    claim->fd = fd;
+    lock->fd = fd;
     return GW_OK;
 }
 
-void claim_close(struct claim *claim)
+void data_dir_lock_close(struct data_dir_lock *lock)
 {
-    if (claim->fd < 0)
+    if (lock->fd < 0)
         return;
-    remove_made_directories(claim);
-    close(claim->fd);
-    claim->fd = -1;
+    remove_made_directories(lock);
+    close(lock->fd);
+    lock->fd = -1;
 }
 
-static enum result check_empty(const struct claim *claim, bool has_marker,
+static enum result check_empty(const struct data_dir_lock *lock, bool has_marker,
                                struct error *err)
 {
-    DIR *folder = dir_open(claim->data_dir);
+    DIR *folder = dir_open(lock->data_dir);
     enum result result = GW_OK;
     const struct dirent *entry;
 
     if (folder == NULL)
-        return error_set(err, GW_IO, "read '%s': %s", claim->data_dir, strerror(errno));
+        return error_set(err, GW_IO, "read '%s': %s", lock->data_dir, strerror(errno));
     while (result == GW_OK && (entry = readdir(folder)) != NULL) {
         if (is_ignored(entry->d_name) || (has_marker && is_node_file(entry->d_name)))
             continue;
@@ -142,68 +142,68 @@ static enum result check_empty(const struct claim *claim, bool has_marker,
                            "'%s' is not empty (it holds '%s') and has no node identity; "
                            "next: choose an empty directory with --data-dir, or move the "
                            "files away",
-                           claim->data_dir, entry->d_name);
+                           lock->data_dir, entry->d_name);
     }
     closedir(folder);
     return result;
 }
 
-static void remove_node_files(const struct claim *claim)
+static void remove_node_files(const struct data_dir_lock *lock)
 {
-    DIR *folder = dir_open(claim->data_dir);
+    DIR *folder = dir_open(lock->data_dir);
     const struct dirent *entry;
 
     if (folder == NULL)
         return;
     /* First, so that a crash cannot leave an identity without its data. */
-    unlinkat(claim->fd, "identity", 0);
-    fsync(claim->fd);
+    unlinkat(lock->fd, "identity", 0);
+    fsync(lock->fd);
     while ((entry = readdir(folder)) != NULL)
         if (is_node_file(entry->d_name))
-            unlinkat(claim->fd, entry->d_name, 0);
+            unlinkat(lock->fd, entry->d_name, 0);
     closedir(folder);
-    fsync(claim->fd);
+    fsync(lock->fd);
 }
 
-static enum result write_marker(const struct claim *claim, struct error *err)
+static enum result write_marker(const struct data_dir_lock *lock, struct error *err)
 {
-    int fd = openat(claim->fd, MARKER, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+    int fd = openat(lock->fd, MARKER, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
 
     if (fd < 0)
         return error_set(err, errno == EACCES || errno == EROFS ? GW_FOREIGN : GW_IO,
                          "cannot write to the data directory '%s': %s; " NEXT_WRITABLE,
-                         claim->data_dir, strerror(errno));
+                         lock->data_dir, strerror(errno));
     close(fd);
-    if (fsync(claim->fd) != 0)
-        return error_set(err, GW_IO, "sync '%s': %s", claim->data_dir, strerror(errno));
+    if (fsync(lock->fd) != 0)
+        return error_set(err, GW_IO, "sync '%s': %s", lock->data_dir, strerror(errno));
     return GW_OK;
 }
 
-enum result claim_begin(struct claim *claim, struct error *err)
+enum result data_dir_lock_begin(struct data_dir_lock *lock, struct error *err)
 {
-    const bool has_marker = access(claim->marker, F_OK) == 0;
+    const bool has_marker = access(lock->marker, F_OK) == 0;
 
-    if (check_empty(claim, has_marker, err) != GW_OK || write_marker(claim, err) != GW_OK)
+    if (check_empty(lock, has_marker, err) != GW_OK || write_marker(lock, err) != GW_OK)
         return err->code;
     if (has_marker)
-        remove_node_files(claim);
+        remove_node_files(lock);
     return GW_OK;
 }
 
-void claim_commit(struct claim *claim)
+void data_dir_lock_commit(struct data_dir_lock *lock)
 {
-    if (unlinkat(claim->fd, MARKER, 0) == 0)
-        fsync(claim->fd);
+    if (unlinkat(lock->fd, MARKER, 0) == 0)
+        fsync(lock->fd);
 }
 
-void claim_roll_back(struct claim *claim)
+void data_dir_lock_roll_back(struct data_dir_lock *lock)
 {
     struct error ignored = ERROR_NONE;
     struct stat info;
 
     /* The marker lets the next start finish the job if this one is interrupted. */
-    write_marker(claim, &ignored);
-    remove_node_files(claim);
-    if (stat(claim->marker, &info) == 0 && info.st_size == 0)
-        claim_commit(claim);
+    write_marker(lock, &ignored);
+    remove_node_files(lock);
+    if (stat(lock->marker, &info) == 0 && info.st_size == 0)
+        data_dir_lock_commit(lock);
 }

@@ -242,7 +242,7 @@ static void remove_stale_socket(const struct control_options *options)
         unlink(path);
 }
 
-static enum result admin_open(struct control *control, struct error *err)
+static enum result admin_dispatch_open(struct control *control, struct error *err)
 {
     const struct http_server_config config = {.handler = handle,
                                               .owner = control,
@@ -293,7 +293,7 @@ static const struct peer_handler peer_handlers[] = {
 static struct control_module admin_module = {
     .name = "admin",
     .order = ORDER_ADMIN,
-    .listen = admin_open,
+    .listen = admin_dispatch_open,
     .stop = on_stop,
     .peer_handlers = peer_handlers,
 };

@@ -1,7 +1,7 @@
 /* An HTTP/1 head is parsed only once it is complete, because a later line can continue an
  * earlier one. Until then each call looks only at the new bytes. The status line is checked
  * early, so that a server which does not speak HTTP fails without a timeout. */
-#include "http/tolerant.h"
+#include "http/lenient_response.h"
 
 #include "http/fields.h"
 
@@ -32,8 +32,8 @@ static bool has_line_end_or_nul(struct slice s)
 
 /* ---- headers ---- */
 
-enum h1_result tolerant_add_header(struct http_message *message, struct slice name,
-                                   struct slice value)
+enum h1_result lenient_response_add_header(struct http_message *message, struct slice name,
+                                           struct slice value)
 {
     for (size_t i = 0; i < name.size; i++)
         if (is_blank(name.data[i]) || !fields_is(name.data[i], FIELDS_VALUE))
@@ -52,7 +52,7 @@ enum h1_result tolerant_add_header(struct http_message *message, struct slice na
     return message_add(message, name, slice_trim(value)) ? H1_DONE : H1_HEADER_TOO_LARGE;
 }
 
-bool tolerant_read_length(struct http_message *message)
+bool lenient_response_read_length(struct http_message *message)
 {
     bool has_length = false;
     uint64_t length = 0, other;
@@ -78,7 +78,7 @@ bool tolerant_read_length(struct http_message *message)
     return true;
 }
 
-bool tolerant_read_coding(const struct http_message *message, bool *ret_chunked)
+bool lenient_response_read_coding(const struct http_message *message, bool *ret_chunked)
 {
     *ret_chunked = false;
     for (size_t i = 0; i < message->header_count; i++) {
@@ -173,7 +173,7 @@ static enum h1_result read_head(struct slice head, struct http_message *message)
         if (colon == SIZE_MAX || is_blank(line.data[0]))
             return H1_BAD;
         /* RFC 9112 §5.1: a proxy removes whitespace before the colon. */
-        enum h1_result result = tolerant_add_header(
+        enum h1_result result = lenient_response_add_header(
             message, slice_trim(slice_sub(line, 0, colon)), slice_from(line, colon + 1));
         if (result != H1_DONE)
             return result;
@@ -183,8 +183,8 @@ static enum h1_result read_head(struct slice head, struct http_message *message)
     return H1_DONE;
 }
 
-enum h1_result tolerant_parse_lines(struct h1_parse *parse, struct http_message *message,
-                                    struct slice data)
+enum h1_result lenient_response_parse_lines(struct h1_parse *parse,
+                                            struct http_message *message, struct slice data)
 {
     const struct slice start = skip_line_ends(data);
     const size_t start_at = data.size - start.size;

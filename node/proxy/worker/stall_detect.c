@@ -1,6 +1,6 @@
 /* The loop wakes at known intervals, so a longer gap between two clock readings is a pause.
  * Its start is not known exactly: up to one interval of sleep is counted with it. */
-#include "node/proxy/worker/pause.h"
+#include "node/proxy/worker/stall_detect.h"
 
 #include "node/proxy/worker/worker_internal.h"
 
@@ -22,7 +22,7 @@ static uint64_t thread_cpu_ms(void)
 
 /* How much of a pause is added to the timeouts. If a starved worker added all of it, they
  * would hardly ever expire, and stuck requests and slow clients would pile up. */
-static uint64_t credit_ms(struct pause *pause, uint64_t length_ms, uint64_t now_ms)
+static uint64_t credit_ms(struct stall_detect *pause, uint64_t length_ms, uint64_t now_ms)
 {
     const uint64_t began_ms = now_ms - length_ms;
 
@@ -35,9 +35,9 @@ static uint64_t credit_ms(struct pause *pause, uint64_t length_ms, uint64_t now_
     return pause->series > STARVED_PAUSES ? length_ms / 2 : length_ms;
 }
 
-void pause_measure(struct worker *worker, uint64_t now_ms)
+void stall_detect_measure(struct worker *worker, uint64_t now_ms)
 {
-    struct pause *pause = &worker->pause;
+    struct stall_detect *pause = &worker->stalls;
     const uint64_t cpu_ms = thread_cpu_ms(), busy_ms = cpu_ms - pause->cpu_ms;
     const uint64_t gap_ms = now_ms - pause->alive_ms;
     const uint64_t allowed_ms = pause->limit_ms - pause->alive_ms;
@@ -50,17 +50,17 @@ void pause_measure(struct worker *worker, uint64_t now_ms)
     uv_update_time(&worker->uv);
     /* By the loop's clock, which may be coarse: later attempts must not overlap it. */
     pause->ended_ms = worker_now_ms(worker);
-    const unsigned slot = pause->count++ % PAUSE_HISTORY;
+    const unsigned slot = pause->count++ % STALL_DETECT_HISTORY;
     pause->history[slot].ended_ms = pause->ended_ms;
     pause->history[slot].length_ms = gap_ms - busy_ms;
     deadline_postpone_all(&worker->loop, credit_ms(pause, gap_ms - busy_ms, now_ms));
 }
 
-uint64_t pause_sum_ms(const struct pause *pause, uint64_t since_ms)
+uint64_t stall_detect_sum_ms(const struct stall_detect *pause, uint64_t since_ms)
 {
     uint64_t sum_ms = 0;
 
-    for (unsigned i = 0; i < PAUSE_HISTORY; i++) {
+    for (unsigned i = 0; i < STALL_DETECT_HISTORY; i++) {
         if (pause->history[i].ended_ms <= since_ms)
             continue;
         const uint64_t after_ms = pause->history[i].ended_ms - since_ms;
@@ -75,9 +75,9 @@ uint64_t pause_sum_ms(const struct pause *pause, uint64_t since_ms)
 static bool defers_timers(struct loop *loop, uint64_t late_ms)
 {
     struct worker *worker = container_of(loop, struct worker, loop);
-    struct pause *pause = &worker->pause;
+    struct stall_detect *pause = &worker->stalls;
 
-    pause_check(worker, pause, worker_now_ms(worker));
+    stall_detect_check(worker, pause, worker_now_ms(worker));
     pause->has_deferred = late_ms >= LATE_MS && !pause->has_deferred;
     return pause->has_deferred;
 }
@@ -88,18 +88,19 @@ static void on_tick(struct wheel_timer *timer, uint64_t now_ms)
     (void)now_ms;
 }
 
-void pause_init(struct worker *worker)
+void stall_detect_init(struct worker *worker)
 {
-    worker->pause = (struct pause){.limit_ms = UINT64_MAX, .tick = {.fire = on_tick}};
+    worker->stalls =
+        (struct stall_detect){.limit_ms = UINT64_MAX, .tick = {.fire = on_tick}};
     worker->loop.defers = defers_timers;
 }
 
-void pause_turn(struct worker *worker, uint64_t now_ms)
+void stall_detect_turn(struct worker *worker, uint64_t now_ms)
 {
-    struct pause *pause = &worker->pause;
+    struct stall_detect *pause = &worker->stalls;
     const bool is_active = worker->exchange_count > 0 || worker->background_count > 0;
 
-    pause_check(worker, pause, now_ms);
+    stall_detect_check(worker, pause, now_ms);
     if (now_ms >= pause->sampled_ms + TICK_MS) {
         pause->cpu_ms = thread_cpu_ms();
         pause->sampled_ms = now_ms;

@@ -1,6 +1,6 @@
 /* The state is a msgpack array: was ready, start of the slow start, then pairs of a peer's
  * id and its status. Another version of the program may read it. */
-#include "node/control/core/restart.h"
+#include "node/control/core/hot_restart_state.h"
 
 #include "base/time.h"
 #include "base/unpack.h"
@@ -41,8 +41,8 @@ static void parse_state(void)
         saved.peers = reader.rest;
 }
 
-void restart_save(const struct control *control, uint64_t slow_start_ms,
-                  restart_status_fn *status_of)
+void hot_restart_state_save(const struct control *control, uint64_t slow_start_ms,
+                            hot_restart_state_status_fn *status_of)
 {
     const bool is_ready = control_is_ready(control, NULL);
     const struct member_view *view = control->view;
@@ -62,7 +62,7 @@ void restart_save(const struct control *control, uint64_t slow_start_ms,
     parse_state();
 }
 
-int restart_export(void)
+int hot_restart_state_export(void)
 {
     int fd = memfd_create("gwd-restart", MFD_CLOEXEC);
 
@@ -73,7 +73,7 @@ int restart_export(void)
     return -1;
 }
 
-void restart_import(int fd)
+void hot_restart_state_import(int fd)
 {
     char chunk[4096];
     ssize_t size;
@@ -87,38 +87,38 @@ void restart_import(int fd)
     parse_state();
 }
 
-void restart_resume(void)
+void hot_restart_state_resume(void)
 {
     saved.until_ms = saved.is_resumed ? time_monotonic_ms() + RESUME_MS : 0;
 }
 
-bool restart_is_resumed(void)
+bool hot_restart_state_is_resumed(void)
 {
     return saved.is_resumed;
 }
 
-bool restart_was_ready(void)
+bool hot_restart_state_was_ready(void)
 {
     return saved.was_ready;
 }
 
-bool restart_suspends_fence(const struct control *control)
+bool hot_restart_state_suspends_fence(const struct control *control)
 {
     return saved.was_ready &&
            (control->is_handing_over || time_monotonic_ms() < saved.until_ms);
 }
 
-uint64_t restart_slow_start_ms(void)
+uint64_t hot_restart_state_slow_start_ms(void)
 {
     return saved.slow_start_ms;
 }
 
-bool restart_knows_peers(void)
+bool hot_restart_state_knows_peers(void)
 {
     return saved.peers.data != NULL;
 }
 
-struct slice restart_peer_status(uint64_t id)
+struct slice hot_restart_state_peer_status(uint64_t id)
 {
     struct slice status;
     struct unpack_reader reader;
@@ -133,13 +133,13 @@ struct slice restart_peer_status(uint64_t id)
     return SLICE("");
 }
 
-bool restart_is_under_way(const struct control *control)
+bool hot_restart_state_is_under_way(const struct control *control)
 {
     return control->is_handing_over ||
            (!control->is_draining && time_monotonic_ms() < saved.until_ms);
 }
 
-bool restart_is_peer_restarting(const struct control *control, uint64_t id)
+bool hot_restart_state_is_peer_restarting(const struct control *control, uint64_t id)
 {
     const struct member_view *view = control->view;
     bool is_restarting = false;

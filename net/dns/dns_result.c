@@ -1,11 +1,11 @@
 /* A growing array of records with a reference count. */
-#include "net/dns/dns_found.h"
+#include "net/dns/dns_result.h"
 
 #include <stdlib.h>
 
-struct dns_found *dns_found_new(enum dns_result result)
+struct dns_result *dns_result_new(enum dns_status result)
 {
-    struct dns_found *found = calloc(1, sizeof *found);
+    struct dns_result *found = calloc(1, sizeof *found);
 
     if (found == NULL)
         return NULL;
@@ -14,9 +14,9 @@ struct dns_found *dns_found_new(enum dns_result result)
     return found;
 }
 
-bool dns_found_add(struct dns_found *found, const struct dns_record *record)
+bool dns_result_add(struct dns_result *found, const struct dns_record *record)
 {
-    if (found->count == DNS_FOUND_RECORDS_MAX)
+    if (found->count == DNS_RESULT_RECORDS_MAX)
         return true;
     if (found->count == found->capacity) {
         const size_t capacity = found->capacity == 0 ? 2 : 2 * found->capacity;
@@ -30,23 +30,23 @@ bool dns_found_add(struct dns_found *found, const struct dns_record *record)
     return true;
 }
 
-bool dns_found_add_all(struct dns_found *to, const struct dns_found *from, uint16_t type)
+bool dns_result_add_all(struct dns_result *to, const struct dns_result *from, uint16_t type)
 {
     for (size_t i = 0; i < from->count; i++)
         if ((type == 0 || from->records[i].type == type) &&
-            !dns_found_add(to, &from->records[i]))
+            !dns_result_add(to, &from->records[i]))
             return false;
     return true;
 }
 
-struct dns_found *dns_found_ref(struct dns_found *found)
+struct dns_result *dns_result_ref(struct dns_result *found)
 {
     if (found != NULL)
         atomic_fetch_add_explicit(&found->references, 1, memory_order_relaxed);
     return found;
 }
 
-void dns_found_unref(struct dns_found *found)
+void dns_result_unref(struct dns_result *found)
 {
     if (found == NULL ||
         atomic_fetch_sub_explicit(&found->references, 1, memory_order_acq_rel) != 1)
@@ -55,7 +55,7 @@ void dns_found_unref(struct dns_found *found)
     free(found);
 }
 
-const char *dns_found_result_text(enum dns_result result)
+const char *dns_status_text(enum dns_status result)
 {
     static const char *const texts[DNS_RESULTS] = {
         [DNS_OK] = "found",

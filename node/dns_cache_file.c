@@ -1,12 +1,12 @@
 /* Connects net/dns/dns_known.h to a state file. */
-#include "node/dns_file.h"
+#include "node/dns_cache_file.h"
 
 #include "base/time.h"
 #include "net/dns/dns_known.h"
 
 #define SAVE_INTERVAL_MS 1000
 
-static void save(struct dns_file *dns)
+static void save(struct dns_cache_file *dns)
 {
     const uint64_t version = dns_known_version();
     struct buffer text;
@@ -27,9 +27,9 @@ static void on_timer(uv_timer_t *timer)
     save(timer->data);
 }
 
-void dns_file_open(struct dns_file *dns, uv_loop_t *loop, const char *data_dir)
+void dns_cache_file_open(struct dns_cache_file *dns, uv_loop_t *loop, const char *data_dir)
 {
-    dns->file = state_file_open(loop, data_dir, DNS_FILE_NAME, DNS_KNOWN_BYTES_MAX);
+    dns->file = state_file_open(loop, data_dir, DNS_CACHE_FILE_NAME, DNS_KNOWN_BYTES_MAX);
     if (dns->file == NULL)
         return;
     dns_known_import(state_file_content(dns->file), time_wall_ms());
@@ -40,13 +40,13 @@ void dns_file_open(struct dns_file *dns, uv_loop_t *loop, const char *data_dir)
     uv_unref((uv_handle_t *)&dns->timer);
 }
 
-void dns_file_flush(struct dns_file *dns)
+void dns_cache_file_flush(struct dns_cache_file *dns)
 {
     save(dns);
     state_file_flush(dns->file);
 }
 
-void dns_file_close(struct dns_file *dns)
+void dns_cache_file_close(struct dns_cache_file *dns)
 {
     if (dns->file == NULL)
         return;

@@ -1,13 +1,13 @@
 /* The client's state determines what an expired deadline means. The reason for which it was
  * set is not stored. */
-#include "node/proxy/downstream/client_time.h"
+#include "node/proxy/downstream/client_timeouts.h"
 
 #include "node/proxy/downstream/h2_session.h"
 #include "node/proxy/exchange/exchange.h"
 #include "node/proxy/forward/attempt.h"
 #include "node/proxy/forward/exchange_lifecycle.h"
 
-enum conn_result client_time_watch_stall(struct client *client, enum conn_result result)
+enum conn_result client_timeouts_watch_stall(struct client *client, enum conn_result result)
 {
     if (result == CONN_QUEUED)
         deadline_set(&client->deadline,
@@ -32,7 +32,7 @@ static void begin_window(struct client *client)
                                            client->peer.listener->config->body_grace_ms)));
 }
 
-void client_time_watch_body(struct client *client)
+void client_timeouts_watch_body(struct client *client)
 {
     if (!awaits_body(client))
         return;
@@ -43,13 +43,13 @@ void client_time_watch_body(struct client *client)
         begin_window(client);
 }
 
-void client_time_watch_drained(struct client *client)
+void client_timeouts_watch_drained(struct client *client)
 {
     if (awaits_body(client))
         begin_window(client);
 }
 
-void client_time_watch_half_close(struct client *client)
+void client_timeouts_watch_half_close(struct client *client)
 {
     const struct exchange *exchange = client->downstream.exchange;
     const uint32_t wait_ms = client->peer.listener->config->half_close_ms;
@@ -67,7 +67,7 @@ void client_time_watch_half_close(struct client *client)
                  worker_deadline_after(client->downstream.worker, wait_ms));
 }
 
-void client_time_linger(struct client *client)
+void client_timeouts_linger(struct client *client)
 {
     const uint64_t now_ms = worker_now_ms(client->downstream.worker);
 
@@ -100,13 +100,13 @@ static uint64_t idle_due_ms(const struct client *client)
     return last_ms < due_ms ? last_ms : due_ms;
 }
 
-void client_time_watch_idle(struct client *client)
+void client_timeouts_watch_idle(struct client *client)
 {
     client->is_close_unannounced = client->downstream.worker->drain.phase != DRAIN_NONE;
     deadline_set(&client->deadline, idle_due_ms(client));
 }
 
-void client_time_dismiss(struct client *client)
+void client_timeouts_dismiss(struct client *client)
 {
     /* A newly accepted client has its header timeout to send a request. */
     if (client->state != CLIENT_IDLE || client->served == 0)
@@ -129,7 +129,7 @@ static void check_body_rate(struct client *client, uint64_t now_ms)
         min_body_rate_excuse(&client->pace);
     min_body_rate_discount(
         &client->pace,
-        pause_since_ms(&client->downstream.worker->pause, client->pace.began_ms),
+        stall_detect_since_ms(&client->downstream.worker->stalls, client->pace.began_ms),
         config->body_grace_ms, now_ms);
     client->conn.has_held = conn_is_held(&client->conn);
     if (min_body_rate_holds(&client->pace, config->body_rate, config->body_grace_ms,
@@ -169,7 +169,7 @@ static bool waits_for_reader(struct client *client, uint64_t now_ms)
     return true;
 }
 
-void client_time_due(struct deadline *deadline, uint64_t now_ms)
+void client_timeouts_due(struct deadline *deadline, uint64_t now_ms)
 {
     struct client *client = container_of(deadline, struct client, deadline);
     if (client->session != NULL) {

@@ -1,4 +1,4 @@
-#include "node/ownership.h"
+#include "node/data_dir_owner.h"
 
 #include "base/dir.h"
 #include "base/log.h"
@@ -8,7 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-void ownership_warn(const char *data_dir)
+void data_dir_owner_warn(const char *data_dir)
 {
     struct stat info;
     char next[512];
@@ -26,7 +26,7 @@ void ownership_warn(const char *data_dir)
         LOG_MESSAGE("gwd is running as root in a data directory that another user owns"));
 }
 
-void ownership_explain(const char *data_dir, struct error *err)
+void data_dir_owner_explain(const char *data_dir, struct error *err)
 {
     struct error cause = *err;
     const struct dirent *entry;
