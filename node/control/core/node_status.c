@@ -90,6 +90,21 @@ void node_status_count(const struct control *control, uint64_t *ret_answered,
     }
 }
 
+/* Logs once per series of failures, because the status is built again every second. */
+static void send_status(struct member *member, const struct buffer *status)
+{
+    static bool is_failing; /* control thread only */
+
+    if (!status->failed)
+        member_status_set(member, buffer_slice(status));
+    else if (!is_failing)
+        log_event(LOG_ERROR, "control", "status not updated",
+                  LOG_U64("limit_bytes", status->limit),
+                  LOG_MESSAGE("this node's status exceeds its size limit or the available "
+                              "memory; peers keep the previous status"));
+    is_failing = status->failed;
+}
+
 void control_status_send(struct control *control)
 {
     const struct node_entry *self = control_self(control);
@@ -144,8 +159,7 @@ void control_status_send(struct control *control)
     pack_text(&blob, SLICE("quarantined"));
     pack_bool(&blob, control->divergence.is_quarantined);
     CONTROL_NOTIFY(pack_status, control, &blob);
-    if (!blob.failed)
-        member_status_set(control->member, buffer_slice(&blob));
+    send_status(control->member, &blob);
     buffer_deinit(&blob);
 }
 
