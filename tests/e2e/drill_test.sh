@@ -151,17 +151,21 @@ seen_by_clients() {
 kind_name=clients
 
 # A client that follows DNS: a line "FROM_MS TO_MS NODE STATUS UPSTREAM" for each lookup and its request.
+# They overlap, so that a busy machine does not reduce their number.
 follow_dns() {
-    local i from status
     while [ ! -e "$dir/enough" ]; do
-        from=$(now_ms)
-        i=$(tool ask "$dns" gw.test A | sed -n '/ A 127\.0\.1\./ { s/.*\.//p; q }')
-        if [ -n "$i" ]; then
-            status=$(fetch "$i" /hello -o "$dir/body" -w '%{http_code}')
-            echo "$from $(now_ms) $i $status $(grep -ow -m 1 far "$dir/body")"
-        fi
-        sleep 0.1
-    done >>"$dir/steered"
+        resolve_and_fetch >>"$dir/steered" &
+        sleep 0.25
+    done
+    wait
+}
+resolve_and_fetch() {
+    local from=$((${EPOCHREALTIME/./} / 1000)) i response upstream=''
+    [[ $(tool ask "$dns" gw.test A) =~ \ A\ 127\.0\.1\.([0-9]+) ]] || return 0
+    i=${BASH_REMATCH[1]}
+    response=$(fetch "$i" /hello -w ' %{http_code}')
+    [[ " $response" != *[![:alnum:]_]far[![:alnum:]_]* ]] || upstream=far
+    echo "$from $((${EPOCHREALTIME/./} / 1000)) $i ${response##* } $upstream"
 }
 steered() { awk -v from="$1" -v to="$2" '$1 >= from && $2 < to' "$dir/steered"; }
 comes_to_us() { steered "$1" 9e15 | grep -q ' 2 200 far'; }
