@@ -240,6 +240,9 @@ static enum result service_exists(struct command_context *call, struct slice ser
 
 /* --- the command --- */
 
+static enum result service_opened(struct command_context *call,
+                                  const struct verdict_key *parts);
+
 static enum result apply_act(struct command_context *call, const struct breaker_act *act,
                              const struct voters *voters, bool *ret_exists,
                              bool *ret_changed)
@@ -276,6 +279,9 @@ static enum result apply_act(struct command_context *call, const struct breaker_
     enum breaker_outcome outcome = breaker_apply(&breaker, act, &input);
     *ret_changed = outcome != BREAKER_SAME;
     result = save(call, act->key, &breaker, outcome);
+    if (result == GW_OK && *ret_changed && act->type == ACT_TRIP &&
+        act->rules->has_series && verdict_key_is_service(&parts))
+        result = service_opened(call, &parts);
     return result == GW_OK ? note_event(call, act->key, &before, &breaker) : result;
 }
 
@@ -337,6 +343,7 @@ struct search {
     size_t count, capacity;
     uint64_t now_ms;      /* only records due by then; 0: all */
     struct slice service; /* only this Service's records; empty: all */
+    struct slice region;  /* only this region's records; empty: all */
     enum result result;
 };
 
@@ -353,7 +360,8 @@ static bool find(void *owner, struct slice key, const struct record *record)
     }
     const uint64_t due_ms = breaker_due_ms(&breaker);
     if ((search->now_ms > 0 && (due_ms == 0 || due_ms > search->now_ms)) ||
-        (search->service.size > 0 && !slice_equal(parts.service, search->service)))
+        (search->service.size > 0 && !slice_equal(parts.service, search->service)) ||
+        (search->region.size > 0 && !slice_equal(parts.region, search->region)))
         return true;
     if (search->count == search->capacity) {
         size_t capacity = search->capacity > 0 ? search->capacity * 2 : 16;
@@ -423,11 +431,13 @@ enum result verdicts_tick(struct command_context *call)
     return change_found(call, &search, breaker_expire);
 }
 
-enum result verdicts_service_changed(struct command_context *call, struct slice service,
-                                     bool is_deleted)
+/* Changes the records of a Service, its endpoints and its routes; in all regions if
+ * `region` is empty. */
+static enum result change_service(struct command_context *call, struct slice service,
+                                  struct slice region, change_fn change)
 {
     char prefix[BREAKER_KEY_SIZE];
-    struct search search = {.service = service};
+    struct search search = {.service = service, .region = region};
     /* The prefix also matches longer Service names, which `find` skips. */
     int size = snprintf(prefix, sizeof prefix, "_breaker/%.*s", SLICE_ARG(service));
     enum result result =
@@ -435,5 +445,18 @@ enum result verdicts_service_changed(struct command_context *call, struct slice 
 
     if (result != GW_OK)
         search.result = result;
-    return change_found(call, &search, is_deleted ? breaker_delete : breaker_edit);
+    return change_found(call, &search, change);
+}
+
+static enum result service_opened(struct command_context *call,
+                                  const struct verdict_key *parts)
+{
+    return change_service(call, parts->service, parts->region, breaker_service_opened);
+}
+
+enum result verdicts_service_changed(struct command_context *call, struct slice service,
+                                     bool is_deleted)
+{
+    return change_service(call, service, SLICE(""),
+                          is_deleted ? breaker_delete : breaker_edit);
 }

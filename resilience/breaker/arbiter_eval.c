@@ -221,28 +221,71 @@ static bool is_egress_failure(struct look *look)
            egress_breaker_has_evidence(&act);
 }
 
+/* The record of the Service that an endpoint or a route belongs to, or NULL. */
+static const struct breaker *service_record(const struct look *look)
+{
+    const struct verdict_key *parts = &look->subject->parts;
+    char key[VERDICT_KEY_MAX];
+    const struct subject *service =
+        table_get(&look->arbiter->subjects,
+                  verdict_key_make(parts->service, SLICE(""), parts->region, key));
+
+    return service != NULL ? service->record : NULL;
+}
+
+/* Whether the entry that is being built opens the Service of an endpoint or a route. */
+static bool is_service_opening(const struct look *look)
+{
+    const struct verdict_key *parts = &look->subject->parts;
+    char text[VERDICT_KEY_MAX];
+    const struct slice key =
+        verdict_key_make(parts->service, SLICE(""), parts->region, text);
+
+    for (size_t i = 0; i < look->work->act_count; i++)
+        if (look->work->acts[i].type == ACT_TRIP &&
+            slice_equal(look->work->acts[i].key, key))
+            return true;
+    return false;
+}
+
+/* An open Service gets no requests or health checks, so nodes that had not yet noticed the
+ * outage keep voting for its endpoints and routes. The one node that had noticed is no
+ * path suspect, unless it fails again after the Service has started to recover. */
+static bool is_dissent_from_outage(struct look *look, uint64_t dissenter, size_t count)
+{
+    struct subject *subject = look->subject;
+
+    if (dissenter == 0 || verdict_key_is_service(&subject->parts))
+        return false;
+    const struct breaker *service = service_record(look);
+    if ((service != NULL && breaker_is_out(service)) || is_service_opening(look)) {
+        subject->outage_ms = look->now_ms;
+        return true;
+    }
+    if (service != NULL && service->state == BREAKER_RECOVERING)
+        subject->outage_ms = service->since_ms;
+    for (size_t i = 0; i < count; i++)
+        if (look->votes[i].node == dissenter)
+            return look->votes[i].at_ms < subject->outage_ms;
+    return false;
+}
+
 /* When a Service starts to recover, nodes withdraw the votes on its endpoints that date
  * from the outage. Until the withdrawals arrive, those votes could eject an endpoint that
  * is healthy again, because its recovering siblings no longer fill the limit on ejections.
  * Votes with a failing check are not subject to that limit, and still count. */
 static void ignore_votes_before_recovery(struct look *look, size_t count)
 {
-    const struct verdict_key *parts = &look->subject->parts;
-    char key[VERDICT_KEY_MAX];
-
-    if (parts->endpoint.size == 0 || !look->rules->has_series)
+    if (look->subject->parts.endpoint.size == 0 || !look->rules->has_series)
         return;
-    const struct subject *service =
-        table_get(&look->arbiter->subjects,
-                  verdict_key_make(parts->service, SLICE(""), parts->region, key));
-    if (service == NULL || service->record == NULL ||
-        service->record->state != BREAKER_RECOVERING)
+    const struct breaker *service = service_record(look);
+    if (service == NULL || service->state != BREAKER_RECOVERING)
         return;
     for (size_t i = 0; i < count; i++) {
         struct node_vote *vote = &look->votes[i];
 
         if (vote->vote == VOTE_BAD && vote->check != CHECK_FAILS &&
-            vote->at_ms < service->record->since_ms)
+            vote->at_ms < service->since_ms)
             *vote = (struct node_vote){.node = vote->node};
     }
 }
@@ -281,6 +324,10 @@ static bool weigh_votes(struct look *look)
             ask_stale(look, &region, act.votes, act.vote_count);
         else
             ask_idle(look, act.votes, act.vote_count);
+    }
+    if (is_dissent_from_outage(look, tally.dissenter, act.vote_count)) {
+        subject->dissenter = 0;
+        return false;
     }
     act.type = ACT_SUSPECT;
     return is_odd(look, tally.dissenter, act.votes, act.vote_count) && propose(look, &act);

@@ -44,6 +44,7 @@ struct subject { /* a key */
     uint64_t dissenter,
         dissent_ms;      /* the only node voting bad, and when it becomes suspect */
     uint64_t doubted_ms; /* until then an egress failure is suspected; 0: it is not */
+    uint64_t outage_ms;  /* of an endpoint or route: when its Service was last open */
     bool is_proposed, is_revised;
     struct list_link link;      /* in `ready` or `proposed`, or nowhere */
     struct list_link record_of; /* in `records` */

@@ -560,6 +560,15 @@ enum breaker_outcome breaker_delete(struct breaker *breaker,
     return settle(breaker, input->now_ms);
 }
 
+enum breaker_outcome breaker_service_opened(struct breaker *breaker,
+                                            const struct breaker_input *input)
+{
+    const size_t count = breaker->suspect_count;
+
+    clear_recent_suspects(breaker, input->now_ms);
+    return breaker->suspect_count == count ? BREAKER_SAME : settle(breaker, input->now_ms);
+}
+
 /* --- queries --- */
 
 bool breaker_is_suspect(const struct breaker *breaker, uint64_t node, uint64_t now_ms)

@@ -163,6 +163,10 @@ enum breaker_outcome breaker_edit(struct breaker *breaker,
  * until a probe in flight must have ended. */
 enum breaker_outcome breaker_delete(struct breaker *breaker,
                                     const struct breaker_input *input);
+/* The Service of this endpoint or route has opened. Removes the suspects that were only the
+ * first to notice that outage. */
+enum breaker_outcome breaker_service_opened(struct breaker *breaker,
+                                            const struct breaker_input *input);
 
 /* With rules.has_series: how long a step of the ramp lasts at most. */
 uint64_t breaker_step_max_ms(const struct breaker_rules *rules);

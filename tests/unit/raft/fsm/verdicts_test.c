@@ -364,6 +364,58 @@ static void what_does_not_decode_changes_nothing(void **state)
     m_deinit(&m);
 }
 
+/* Makes node 1 a path suspect of `key`, opens the Service's breaker `later_ms` after that,
+ * and returns whether node 1 is still a suspect. */
+static bool is_suspect_after_service_opens(const char *key, bool has_series,
+                                           uint64_t later_ms)
+{
+    const struct node_record third = {
+        .id = 3, .name = SLICE("n"), .region = SLICE("eu"), .role = SLICE("auto")};
+    struct breaker_rules used = rules;
+    struct node_vote votes[] = {{.node = 1, .vote = VOTE_BAD, .at_ms = 1000},
+                                {.node = 2, .vote = VOTE_WELL},
+                                {.node = 3, .vote = VOTE_WELL}};
+    struct breaker_act action = {.type = ACT_SUSPECT,
+                                 .key = slice_from_string(key),
+                                 .rules = &used,
+                                 .votes = votes,
+                                 .vote_count = 3};
+    char name[NODE_KEY_SIZE];
+    struct breaker breaker;
+    struct buffer out;
+    struct machine m;
+
+    used.has_series = has_series;
+    start(&m);
+    buffer_init(&out, 0);
+    node_record_pack(&out, &third);
+    assert_int_equal(record_put(m.txn, node_record_key(3, name), buffer_slice(&out), 1),
+                     GW_OK);
+    buffer_deinit(&out);
+    assert_int_equal(act(&m, 1000, action), GW_OK);
+
+    action.type = ACT_TRIP;
+    action.key = KEY;
+    votes[1].vote = VOTE_BAD;
+    votes[0].at_ms = votes[1].at_ms = 1000 + later_ms;
+    assert_int_equal(act(&m, 1000 + later_ms, action), GW_OK);
+    const bool is_suspect =
+        get(&m, key, &breaker) && breaker_is_suspect(&breaker, 1, m_state(&m).now_ms);
+    m_deinit(&m);
+    return is_suspect;
+}
+
+static void opening_a_service_clears_recent_suspects_of_its_other_keys(void **state)
+{
+    (void)state;
+    assert_false(is_suspect_after_service_opens("shop/10.0.0.1:80@eu", true, 100));
+    assert_false(is_suspect_after_service_opens("shop:cart@eu", true, 10000));
+    /* It failed before the outage. */
+    assert_true(is_suspect_after_service_opens("shop/10.0.0.1:80@eu", true, 10001));
+    /* The rules of stored format 6. */
+    assert_true(is_suspect_after_service_opens("shop/10.0.0.1:80@eu", false, 100));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -379,6 +431,7 @@ int main(void)
         cmocka_unit_test(ejection_counts_endpoints_once_in_all_regions),
         cmocka_unit_test(one_look_says_whether_any_verdict_changed),
         cmocka_unit_test(what_does_not_decode_changes_nothing),
+        cmocka_unit_test(opening_a_service_clears_recent_suspects_of_its_other_keys),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -554,6 +554,69 @@ static void what_nobody_configured_is_dropped(void **state)
     arbiter_free(court.arbiter);
 }
 
+/* Node 1 votes against the key with a failure at `failed_ms`, and the others vote for it.
+ * Returns whether the arbiter then proposes a path suspect. */
+static bool proposes_suspect(struct court *court, struct slice key, uint64_t failed_ms)
+{
+    bool is_proposed = false;
+
+    vote_key(court, key, 2, VOTE_WELL);
+    vote_key(court, key, 3, VOTE_WELL);
+    arbiter_receive(court->arbiter,
+                    &(struct message_item){.type = MESSAGE_VOTE,
+                                           .key = key,
+                                           .vote = {.node = 1,
+                                                    .vote = VOTE_BAD,
+                                                    .check = CHECK_FAILS,
+                                                    .at_ms = failed_ms}},
+                    court->now_ms);
+    take(court);
+    for (size_t i = 0; i < court->work.act_count; i++)
+        is_proposed |= court->work.acts[i].type == ACT_SUSPECT;
+    return is_proposed;
+}
+
+static void a_failure_during_a_service_outage_makes_no_path_suspect(void **state)
+{
+    (void)state;
+    const struct slice keys[] = {SLICE("shop/10.0.0.1:80@eu"), SLICE("shop:cart@eu")};
+
+    for (size_t i = 0; i < sizeof keys / sizeof keys[0]; i++) {
+        struct court court;
+
+        court_open(&court);
+        const uint64_t failed_ms = court.now_ms;
+        open_it(&court);
+        court.now_ms += 500;
+        assert_false(proposes_suspect(&court, keys[i], failed_ms));
+
+        court.now_ms += 500;
+        court.breaker.state = BREAKER_RECOVERING;
+        court.breaker.since_ms = court.breaker.stepped_ms = court.now_ms;
+        arbiter_record(court.arbiter, KEY, &court.breaker);
+        assert_false(proposes_suspect(&court, keys[i], failed_ms));
+
+        court.now_ms += 500;
+        arbiter_record(court.arbiter, KEY, NULL); /* it has closed */
+        assert_false(proposes_suspect(&court, keys[i], failed_ms));
+        assert_true(proposes_suspect(&court, keys[i], court.now_ms));
+        arbiter_free(court.arbiter);
+    }
+}
+
+static void an_entry_that_opens_a_service_has_no_suspect_for_its_endpoint(void **state)
+{
+    (void)state;
+    struct court court;
+
+    court_open(&court);
+    vote(&court, 1, VOTE_BAD);
+    vote(&court, 2, VOTE_BAD);
+    assert_false(proposes_suspect(&court, SLICE("shop/10.0.0.1:80@eu"), court.now_ms));
+    assert_int_equal(court.work.act_count, 1);
+    arbiter_free(court.arbiter);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -576,6 +639,8 @@ int main(void)
         cmocka_unit_test(what_a_region_without_nodes_had_open_is_forgotten),
         cmocka_unit_test(many_keys_go_by_batches_and_by_the_rate),
         cmocka_unit_test(what_nobody_configured_is_dropped),
+        cmocka_unit_test(a_failure_during_a_service_outage_makes_no_path_suspect),
+        cmocka_unit_test(an_entry_that_opens_a_service_has_no_suspect_for_its_endpoint),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
