@@ -111,7 +111,17 @@ keeps_away() {
     gw 3 -o json explain breaker hello@eu | is_true '.local == {node: "ap-1", passPercent: 0, by: "node"}'
 }
 check "and says that it calls it no more" wait_until 20 keeps_away
-check "it loses entry weight" wait_until 10 eval '[ "$(metric 3 gw_entry_weight)" = 10 ]'
+suspects() { gw 3 -o json explain "$@" | jq -c .pathSuspects; }
+loses_weight() {
+    wait_until 10 eval '[ "$(metric 3 gw_entry_weight)" = 10 ]' && return
+    echo "# entry weight of ap-1: $(metric 3 gw_entry_weight)"
+    echo "# suspects of the service: $(suspects breaker hello@eu)"
+    echo "# suspects of the route: $(suspects breaker hello:hello@eu)"
+    echo "# suspects of the endpoint: $(suspects endpoint hello/hello-1)"
+    echo "# suspects of the egress path: $(suspects breaker _path@eu)"
+    return 1
+}
+check "it loses entry weight" loses_weight
 check "and the others do not" wait_until 10 eval '[ "$(metric 1 gw_entry_weight)" -gt 10 ]'
 expect 0 "and its endpoint" gw 3 explain endpoint hello/hello-1
 says "which the cluster leaves alone, too" '^state  *closed'
