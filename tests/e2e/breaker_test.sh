@@ -116,7 +116,6 @@ loses_weight() {
     wait_until 10 eval '[ "$(metric 3 gw_entry_weight)" = 10 ]' && return
     echo "# entry weight of ap-1: $(metric 3 gw_entry_weight)"
     echo "# suspects of the service: $(suspects breaker hello@eu)"
-    echo "# suspects of the route: $(suspects breaker hello:hello@eu)"
     echo "# suspects of the endpoint: $(suspects endpoint hello/hello-1)"
     echo "# suspects of the egress path: $(suspects breaker _path@eu)"
     return 1
