@@ -81,8 +81,10 @@ test_retries() {
     apply_example retries "s/:${upstream_port[b]}\"/:${upstream_port[broken]}\"/"
     check "retries: a failing endpoint causes no error" is_count 10 10 '^HTTP/1.1 200' /
     responds "retries: the upstream gets the deadline" '"gw-timeout-ms":"(1[0-9]{3}|2000)"' /
+    # A hedge needs a second endpoint, and one that keeps failing is soon avoided.
+    example retries | gwctl -q apply -f - --wait all || not_ok "the second endpoint is healthy again"
     apply_example hedging
-    check "hedging: a slow request is hedged" wait_until 5 has_hedged
+    check "hedging: a slow request is hedged" wait_until 20 has_hedged
 }
 has_hedged() {
     count 20 . / >/dev/null # fills the budget
