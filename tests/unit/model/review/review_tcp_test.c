@@ -37,7 +37,8 @@ static void assert_warning(const char *stored, const char *text, const char *exp
     assert_true(catalog_apply(&before, &changes[0], NULL, NULL));
     for (size_t i = 0; i < changes[1].count; i++) {
         struct change_item *item = &changes[1].items[i];
-        item->stored = catalog_get(&before, item->kind, item->resource->name);
+        const struct resource *old = catalog_get(&before, item->kind, item->resource->name);
+        item->stored = old == NULL ? NULL : resource_ref(old);
     }
     catalog_clone(&before, &after);
     assert_true(catalog_apply(&after, &changes[1], NULL, NULL));
