@@ -74,8 +74,7 @@ write_guard() {
 
 apply() { gw apply -q --timeout 60s -f "$1" >>"$dir/apply.log" 2>&1; }
 apply_or_note() { # FILE
-    # A field that has no effect yet is taken with a warning: for a benchmark that is a refusal.
-    if ! gw apply --timeout 60s -f "$1" >"$dir/said" 2>&1 || grep -q 'no effect yet' "$dir/said"; then
+    if ! gw apply --timeout 60s -f "$1" >"$dir/said" 2>&1; then
         cat "$dir/said" >>"$dir/refused"
     fi
 }
