@@ -3,10 +3,9 @@
 
 #include <stdlib.h>
 
-static const struct filter *end_of(const struct filter_chain *chain)
-{
-    return chain->filters + chain->starts[FILTER_STAGE_COUNT];
-}
+#define filter_chain_each(filter, chain)                   \
+    for (const struct filter *(filter) = (chain)->filters; \
+         (filter) < (chain)->filters + (chain)->starts[FILTER_STAGE_COUNT]; (filter)++)
 
 static struct filter_ctx ctx_of(struct exchange *exchange)
 {
@@ -29,8 +28,7 @@ static struct filter_ctx *enter(struct filter_ctx *ctx, const struct filter *fil
 
 void *filter_state(const struct exchange *exchange, const struct filter_type *type)
 {
-    for (const struct filter *filter = exchange->filters->filters;
-         filter < end_of(exchange->filters); filter++) {
+    filter_chain_each (filter, exchange->filters) {
         if (filter->type == type)
             return state_of(exchange, filter);
     }
@@ -110,8 +108,7 @@ uint32_t filter_chain_count_headers(struct filter_ctx *ctx)
 {
     uint32_t count = 0;
 
-    for (const struct filter *filter = ctx->exchange->filters->filters;
-         filter < end_of(ctx->exchange->filters); filter++) {
+    filter_chain_each (filter, ctx->exchange->filters) {
         if (filter->type->count_headers != NULL)
             count += filter->type->count_headers(enter(ctx, filter));
     }
@@ -120,8 +117,7 @@ uint32_t filter_chain_count_headers(struct filter_ctx *ctx)
 
 bool filter_chain_add_headers(struct filter_ctx *ctx)
 {
-    for (const struct filter *filter = ctx->exchange->filters->filters;
-         filter < end_of(ctx->exchange->filters); filter++) {
+    filter_chain_each (filter, ctx->exchange->filters) {
         if (filter->type->add_headers != NULL &&
             !filter->type->add_headers(enter(ctx, filter)))
             return false;
@@ -131,8 +127,7 @@ bool filter_chain_add_headers(struct filter_ctx *ctx)
 
 void filter_chain_forward(struct filter_ctx *ctx)
 {
-    for (const struct filter *filter = ctx->exchange->filters->filters;
-         filter < end_of(ctx->exchange->filters); filter++) {
+    filter_chain_each (filter, ctx->exchange->filters) {
         if (filter->type->on_forward != NULL)
             filter->type->on_forward(enter(ctx, filter));
     }
@@ -142,8 +137,7 @@ void filter_chain_request_body(struct exchange *exchange, struct slice piece)
 {
     struct filter_ctx ctx = ctx_of(exchange);
 
-    for (const struct filter *filter = exchange->filters->filters;
-         filter < end_of(exchange->filters); filter++) {
+    filter_chain_each (filter, exchange->filters) {
         if (filter->type->on_request_body != NULL)
             filter->type->on_request_body(enter(&ctx, filter), piece);
     }
@@ -153,8 +147,7 @@ void filter_chain_request_end(struct exchange *exchange)
 {
     struct filter_ctx ctx = ctx_of(exchange);
 
-    for (const struct filter *filter = exchange->filters->filters;
-         filter < end_of(exchange->filters); filter++) {
+    filter_chain_each (filter, exchange->filters) {
         if (filter->type->on_request_end != NULL)
             filter->type->on_request_end(enter(&ctx, filter));
     }
@@ -164,8 +157,7 @@ void filter_chain_response(struct exchange *exchange, const struct http_message 
 {
     struct filter_ctx ctx = ctx_of(exchange);
 
-    for (const struct filter *filter = exchange->filters->filters;
-         filter < end_of(exchange->filters); filter++) {
+    filter_chain_each (filter, exchange->filters) {
         if (filter->type->on_response != NULL &&
             filter->type->on_response(enter(&ctx, filter), response))
             exchange->body_encoder = filter;
@@ -177,8 +169,7 @@ void filter_chain_write_headers(struct exchange *exchange, struct h1_write *out,
 {
     struct filter_ctx ctx = ctx_of(exchange);
 
-    for (const struct filter *filter = exchange->filters->filters;
-         filter < end_of(exchange->filters); filter++) {
+    filter_chain_each (filter, exchange->filters) {
         if (filter->type->write_headers != NULL)
             filter->type->write_headers(enter(&ctx, filter), out, response);
     }
@@ -188,8 +179,7 @@ void filter_chain_done(struct exchange *exchange)
 {
     struct filter_ctx ctx = ctx_of(exchange);
 
-    for (const struct filter *filter = exchange->filters->filters;
-         filter < end_of(exchange->filters); filter++) {
+    filter_chain_each (filter, exchange->filters) {
         if (filter->type->on_done != NULL)
             filter->type->on_done(enter(&ctx, filter));
     }
@@ -199,8 +189,7 @@ void filter_chain_release(struct exchange *exchange)
 {
     struct filter_ctx ctx = ctx_of(exchange);
 
-    for (const struct filter *filter = exchange->filters->filters;
-         filter < end_of(exchange->filters); filter++) {
+    filter_chain_each (filter, exchange->filters) {
         if (filter->type->on_release != NULL)
             filter->type->on_release(enter(&ctx, filter));
     }
