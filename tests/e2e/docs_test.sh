@@ -20,7 +20,6 @@ check_index() {
         grep -qF "(${file#"${index%/*}"/})" "$index" || unlisted+=" $file"
     done < <(find docs -mindepth 2 -name '*.md')
     check "the index lists every page${unlisted:+: missing$unlisted}" [ -z "$unlisted" ]
-    expect 0 "every link has a target" tests/lint/references.py
 }
 
 # The outer run checks the text, then starts this script again as process 1 of the new namespaces.

@@ -141,6 +141,7 @@ lint_all() {
     lint_step "words" lint_words
     lint_step "wording" lint_wording
     lint_step "log messages" tests/lint/log_messages.py
+    lint_step "references" tests/lint/references.py
     lint_step "headers" lint_headers
     lint_step "shell syntax" lint_shell
     lint_step "shellcheck" lint_shellcheck

@@ -2,13 +2,13 @@
 """Prints the log_event() calls that have no LOG_MESSAGE, and exits with 1 if there is one."""
 import re
 import sys
-from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[2]
+from folders import PRODUCT, ROOT
+
 CALL = re.compile(r'\blog_event\((?:"(?:\\.|[^"\\])*"|[^";])*;')
 
 status = 0
-for folder in 'base', 'cli', 'http', 'model', 'net', 'node', 'pki', 'raft', 'resilience', 'store':
+for folder in PRODUCT:
     for path in sorted((ROOT / folder).rglob('*.c')):
         text = path.read_text()
         for call in CALL.finditer(text):

@@ -6,9 +6,9 @@ import sys
 from collections.abc import Iterator
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[2]
-FOLDERS = 'base cli cmake deploy docs examples http jepsen model net node pki raft resilience store tests'.split()
-PATH = re.compile(rf'(?<![\w/.$<{{}}-])(?:{"|".join(FOLDERS)})/[a-z0-9_/-]+(?:README)?\.(?:c|h|md)(?:#[\w-]+)?(?![\w.]\w|\w)')
+from folders import ALL, ROOT
+
+PATH = re.compile(rf'(?<![\w/.$<{{}}-])(?:{"|".join(ALL)})/[a-z0-9_/-]+(?:README)?\.(?:c|h|md)(?:#[\w-]+)?(?![\w.]\w|\w)')
 LINK = re.compile(r'\]\(([^):\s]+)\)')
 
 
@@ -29,7 +29,7 @@ def exists(folder: Path, reference: str, own: Path) -> bool:
 
 def files() -> Iterator[Path]:
     yield from ROOT.glob('*.md')
-    for folder in FOLDERS:
+    for folder in ALL:
         yield from (path for path in (ROOT / folder).rglob('*') if path.suffix in ('.c', '.h', '.md', '.yaml'))
 
 
