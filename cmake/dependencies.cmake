@@ -12,6 +12,7 @@ pkg_check_modules(CARES REQUIRED IMPORTED_TARGET libcares)
 pkg_check_modules(ZLIB REQUIRED IMPORTED_TARGET zlib)
 pkg_check_modules(NGHTTP2 REQUIRED IMPORTED_TARGET libnghttp2)
 pkg_check_modules(XXHASH REQUIRED IMPORTED_TARGET libxxhash)
+pkg_check_modules(URING REQUIRED IMPORTED_TARGET liburing)
 # msgpack-c, by its header: Debian 12 and 13 name the module differently, and 13's names a relative
 # path. Its packer is inline functions, so there is nothing to link.
 find_path(MSGPACK_INCLUDE_DIR msgpack/pack.h REQUIRED)

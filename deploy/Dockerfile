@@ -22,7 +22,7 @@ RUN cmake --preset release -DGW_TESTS=OFF && \
 
 FROM ${RUNTIME}
 RUN set -e; missing=; \
-    for package in iproute2 libcares2 libcrypt1 libidn2-0 libjansson4 liblmdb0 libnghttp2-14 libpcre2-8-0 libssl3t64 libuv1t64 libxxhash0 libyaml-0-2 tzdata zlib1g; do \
+    for package in iproute2 libcares2 libcrypt1 libidn2-0 libjansson4 liblmdb0 libnghttp2-14 libpcre2-8-0 libssl3t64 liburing2 libuv1t64 libxxhash0 libyaml-0-2 tzdata zlib1g; do \
         dpkg-query -W -f '${Status}' "$package" 2>/dev/null | grep -q ' installed$' || missing="$missing $package"; \
     done; \
     if [ -n "$missing" ]; then \

@@ -84,10 +84,10 @@ fi
 if [ "$sealed" = yes ]; then
     say "containers cannot fetch packages; using base images that contain them"
     has quorumgate-runtime:trixie || make quorumgate-runtime:trixie \
-        iproute2 libcares2 libcrypt1 libidn2-0 libjansson4 liblmdb0 libnghttp2-14 libpcre2-8-0 libssl3t64 libuv1t64 libxxhash0 libyaml-0-2 tzdata zlib1g
+        iproute2 libcares2 libcrypt1 libidn2-0 libjansson4 liblmdb0 libnghttp2-14 libpcre2-8-0 libssl3t64 liburing2 libuv1t64 libxxhash0 libyaml-0-2 tzdata zlib1g
     has quorumgate-builder:trixie || make quorumgate-builder:trixie \
         cmake ninja-build gcc binutils pkgconf libc6-dev libuv1-dev libssl-dev libmsgpack-c-dev liblmdb-dev libyaml-dev \
-        libcrypt-dev libidn2-dev libjansson-dev libc-ares-dev libpcre2-dev zlib1g-dev libxxhash-dev libnghttp2-dev dpkg-dev patch xz-utils debian-archive-keyring
+        libcrypt-dev libidn2-dev libjansson-dev libc-ares-dev libpcre2-dev zlib1g-dev libxxhash-dev libnghttp2-dev liburing-dev dpkg-dev patch xz-utils debian-archive-keyring
     build none --build-arg BUILDER=quorumgate-builder:trixie --build-arg RUNTIME=quorumgate-runtime:trixie ||
         die "the build failed; its messages are above"
 fi

@@ -1,4 +1,4 @@
-gw_library(proxy gw_runtime_config gw_observe gw_net PkgConfig::LIBUV PkgConfig::NGHTTP2)
+gw_library(proxy gw_runtime_config gw_observe gw_net PkgConfig::LIBUV PkgConfig::NGHTTP2 PkgConfig::URING)
 
 # Distributions backport nghttp2's flood limits, so the version does not tell which exist.
 include(CheckSymbolExists)
