@@ -160,7 +160,7 @@ bool conditions_hold(const struct conditions_of_route *conditions,
 {
     *ret_miss = NULL;
     if (conditions->listeners != NULL) {
-        uint32_t number = query->listener == NULL ? UINT32_MAX : query->listener->number;
+        uint32_t number = route_query_listener_number(query);
         if (number / 64 >= conditions->listener_words ||
             (conditions->listeners[number / 64] >> number % 64 & 1) == 0)
             return false;

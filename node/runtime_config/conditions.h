@@ -5,7 +5,7 @@
 #define GW_NODE_RUNTIME_CONFIG_CONDITIONS_H
 
 #include "node/runtime_config/pattern.h"
-#include "node/runtime_config/runtime_config.h"
+#include "node/runtime_config/route_query.h"
 
 enum condition_type {
     CONDITION_PRESENT,

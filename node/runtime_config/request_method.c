@@ -1,15 +1,7 @@
-/* Case-insensitive method lookup, and the upper-case copy that the upstream receives. */
+/* The upper-case copy of a method that the upstream receives. */
 #include "node/runtime_config/request_method.h"
 
 #include "node/runtime_config/router.h"
-
-enum http_method request_method_of(struct slice name)
-{
-    for (unsigned i = HTTP_METHOD_OTHER + 1; i < HTTP_METHOD_COUNT; i++)
-        if (slice_equal_nocase(name, http_method_name((enum http_method)i)))
-            return (enum http_method)i;
-    return HTTP_METHOD_OTHER;
-}
 
 enum result request_method_normalize(struct route_query *query, const struct plan *plan,
                                      struct arena *arena)
@@ -19,7 +11,7 @@ enum result request_method_normalize(struct route_query *query, const struct pla
     if (message->method != HTTP_METHOD_OTHER ||
         (plan->auth == NULL && (plan->match == NULL || !plan->match->has_methods)))
         return GW_OK;
-    const enum http_method method = request_method_of(message->method_name);
+    const enum http_method method = router_method_of(message->method_name);
     if (method == HTTP_METHOD_HEAD || method == HTTP_METHOD_CONNECT)
         return GW_MALFORMED;
     struct http_message *copy = arena_alloc(arena, sizeof *copy);

@@ -6,9 +6,6 @@
 
 #include "node/runtime_config/runtime_config.h"
 
-/* Like http_method_of, in any case. */
-enum http_method request_method_of(struct slice name);
-
 /* Where the method selected `plan` or can decide about access, the upstream must read it as
  * the gateway did. Then query->message becomes a copy in the arena, with the method's name
  * in upper case. Returns GW_OK, GW_NO_MEMORY, or GW_MALFORMED (400) for "head" and

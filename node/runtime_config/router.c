@@ -12,7 +12,6 @@
 #include "base/hash.h"
 #include "base/prefetch.h"
 #include "base/table.h"
-#include "node/runtime_config/request_method.h"
 
 #ifdef __SSE2__
 #include <emmintrin.h>
@@ -181,12 +180,20 @@ struct search {
 #define CLASS_AHEAD_BYTES ((size_t)15 * ROUTER_LINE)
 #define NOTHING_FOUND     INT16_MIN /* priorities are -1000 to 1000 */
 
+enum http_method router_method_of(struct slice name)
+{
+    for (unsigned i = HTTP_METHOD_OTHER + 1; i < HTTP_METHOD_COUNT; i++)
+        if (slice_equal_nocase(name, http_method_name((enum http_method)i)))
+            return (enum http_method)i;
+    return HTTP_METHOD_OTHER;
+}
+
 static inline unsigned method_of(const struct http_message *message)
 {
     if (message == NULL)
         return HTTP_METHOD_GET;
     return message->method != HTTP_METHOD_OTHER ? message->method
-                                                : request_method_of(message->method_name);
+                                                : router_method_of(message->method_name);
 }
 
 bool router_method_matches(const struct router_route *route,
@@ -491,11 +498,4 @@ bool router_path_matches(const struct router_route *route, struct slice path,
         return pattern_match(route->pattern, path, match_state_budget(state)) ==
                PATTERN_MATCH;
     }
-}
-
-bool router_allows_passthrough(const struct router_route *route)
-{
-    return route->path_type == ROUTE_PATH_PREFIX && slice_equal(route->path, SLICE("/")) &&
-           !route->has_methods && route->conditions.header_count == 0 &&
-           route->conditions.query_count == 0 && route->plans[0].action == PLAN_PROXY;
 }

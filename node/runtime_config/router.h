@@ -15,6 +15,8 @@
 
 #include "node/runtime_config/conditions.h"
 
+struct plan;
+
 enum route_path { ROUTE_PATH_EXACT, ROUTE_PATH_PREFIX, ROUTE_PATH_REGEX };
 
 /* Stored format 6 matched some spellings as written, so that no request met them: a host
@@ -68,9 +70,8 @@ bool router_path_matches(const struct router_route *route, struct slice path,
                          struct match_state *state);
 bool router_method_matches(const struct router_route *route,
                            const struct route_query *query);
-/* Whether the route can serve TLS passthrough, where only the SNI is visible. A route with
- * other conditions, `respond` or `redirect` cannot: matched by host alone, it would accept
- * connections that it was not meant for. */
-bool router_allows_passthrough(const struct router_route *route);
+
+/* Like http_method_of, in any case. */
+enum http_method router_method_of(struct slice name);
 
 #endif

@@ -250,3 +250,10 @@ runtime_config_unrouted_filters(const struct runtime_config *runtime)
 {
     return runtime->unrouted_filters;
 }
+
+bool router_allows_passthrough(const struct router_route *route)
+{
+    return route->path_type == ROUTE_PATH_PREFIX && slice_equal(route->path, SLICE("/")) &&
+           !route->has_methods && route->conditions.header_count == 0 &&
+           route->conditions.query_count == 0 && route->plans[0].action == PLAN_PROXY;
+}

@@ -24,7 +24,7 @@
 #include "node/policy/cidr_set.h"
 #include "node/policy/policy.h"
 #include "node/runtime_config/discovered.h"
-#include "node/runtime_config/match_state.h"
+#include "node/runtime_config/route_query.h"
 #include "resilience/breaker/breaker.h"
 
 struct runtime_config;
@@ -256,6 +256,7 @@ struct runtime_config_rate {
 struct router;
 
 struct runtime_config_listener {
+    uint32_t number;
     struct slice name;
     uint8_t mode;  /* enum listener_mode */
     char bind[80]; /* after the node's override */
@@ -283,8 +284,9 @@ struct runtime_config_listener {
     bool h2_counts_all_resets; /* resets is set */
     struct tls_server *tls;    /* NULL: plain text, or failed */
     struct slice failure;      /* why this Listener cannot be served; else empty */
-    uint32_t number;           /* its index in the runtime config */
 };
+_Static_assert(offsetof(struct runtime_config_listener, number) == 0,
+               "route_query_listener_number() reads it there");
 
 /* Relaying of requests between gateways (node/proxy/forward/peer_relay_out.h,
  * peer_relay_in.h). */
@@ -309,21 +311,6 @@ struct runtime_config_relay {
     uint32_t spare; /* share of spare capacity for relayed requests, in 1/10,000 */
 };
 #define RELAY_HERE UINT32_MAX /* this node's own region */
-
-/* What routing looks at. Path is normalised (request_path.h), host lower-case without port
- * (IPv6 with its brackets), query without '?'. `listener` NULL: none of them. */
-struct route_query {
-    const struct runtime_config_listener *listener;
-    struct slice host, path, query;
-    struct slice sent_path; /* the bytes to forward; data NULL: `path`, an ordinary one */
-    const struct http_message *message; /* method and headers */
-    const struct http_message
-        *original_message; /* before credentials were removed; NULL: none were */
-    /* A trusted proxy received the request over HTTPS, so a redirect would loop. Set only
-     * on Listeners that have httpsRedirects. */
-    bool is_forwarded_https;
-    struct match_state *state; /* written by routing and rewrites; may be NULL */
-};
 
 /* The host name for a URL. HTTP/1.0 without Host gets the address that it connected to. */
 struct slice route_query_url_host(const struct route_query *query);

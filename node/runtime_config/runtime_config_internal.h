@@ -152,4 +152,9 @@ enum result compile_plan(struct compile *compile, const struct resource *resourc
 /* Called once all services are compiled (compile_sticky.c). */
 enum result compile_sticky_cookies(struct runtime_config *runtime, struct error *err);
 
+/* Whether the route can serve TLS passthrough, where only the SNI is visible. A route with
+ * other conditions, `respond` or `redirect` cannot: matched by host alone, it would accept
+ * connections that it was not meant for. */
+bool router_allows_passthrough(const struct router_route *route);
+
 #endif

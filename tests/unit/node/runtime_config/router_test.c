@@ -4,6 +4,7 @@
 
 #include "base/rng.h"
 #include "base/time.h"
+#include "node/runtime_config/runtime_config.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
