@@ -70,7 +70,7 @@ static bool has_trailing_slash(const struct route_match_step *step)
            slice_ends_with(step->route->route->match.path->prefix, SLICE("/"));
 }
 
-/* The router's precedence (node/runtime_config/router.c). 0: the two may tie. */
+/* The router's precedence (node/runtime_config/router/router.c). 0: the two may tie. */
 static int compare_ranks(const struct route_match_step *a, const struct route_match_step *b)
 {
     const struct route_spec *x = a->route->route, *y = b->route->route;

@@ -1,7 +1,7 @@
 /* The upper-case copy of a method that the upstream receives. */
 #include "node/runtime_config/request_method.h"
 
-#include "node/runtime_config/router.h"
+#include "node/runtime_config/router/router.h"
 
 enum result request_method_normalize(struct route_query *query, const struct plan *plan,
                                      struct arena *arena)

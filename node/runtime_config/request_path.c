@@ -7,8 +7,8 @@
 #include "http/path_reading.h"
 #include "http/uri.h"
 #include "http/uri_path.h"
-#include "node/runtime_config/regex_reading.h"
 #include "node/runtime_config/route_terms.h"
+#include "node/runtime_config/router/regex_reading.h"
 #include "node/runtime_config/runtime_config_internal.h"
 
 static bool forwards_normal_form(const struct route_query *query)

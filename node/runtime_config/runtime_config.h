@@ -24,7 +24,7 @@
 #include "node/policy/cidr_set.h"
 #include "node/policy/policy.h"
 #include "node/runtime_config/discovered.h"
-#include "node/runtime_config/route_query.h"
+#include "node/runtime_config/router/route_query.h"
 #include "resilience/breaker/breaker.h"
 
 struct runtime_config;

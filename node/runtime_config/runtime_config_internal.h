@@ -3,7 +3,7 @@
 #ifndef GW_NODE_RUNTIME_CONFIG_RUNTIME_CONFIG_INTERNAL_H
 #define GW_NODE_RUNTIME_CONFIG_RUNTIME_CONFIG_INTERNAL_H
 
-#include "node/runtime_config/router.h"
+#include "node/runtime_config/router/router.h"
 #include "node/runtime_config/runtime_config.h"
 #include "node/runtime_config/unreadable.h"
 

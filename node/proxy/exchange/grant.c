@@ -2,7 +2,7 @@
 #include "node/proxy/exchange/grant.h"
 
 #include "node/proxy/exchange/paused_request.h"
-#include "node/runtime_config/router.h"
+#include "node/runtime_config/router/router.h"
 
 static struct grant *grant_of(struct exchange *exchange)
 {

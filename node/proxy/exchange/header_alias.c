@@ -2,7 +2,7 @@
 
 #include "http/fields.h"
 #include "node/proxy/exchange/identity_headers.h"
-#include "node/runtime_config/router.h"
+#include "node/runtime_config/router/router.h"
 
 /* How a request's header name relates to configured ones; a set of bits. */
 enum { SAME = 1, ALIAS = 2 };

@@ -7,7 +7,7 @@
 #include "node/proxy/filters/ban.h"
 #include "node/proxy/filters/password_check.h"
 #include "node/runtime_config/lookup.h"
-#include "node/runtime_config/router.h"
+#include "node/runtime_config/router/router.h"
 
 #include <openssl/evp.h>
 

@@ -14,7 +14,7 @@
 #include "node/control/traffic/region.h"
 #include "node/control/util/active_alerts.h"
 #include "node/proxy/client_info/client_cert.h"
-#include "node/runtime_config/pattern.h"
+#include "node/runtime_config/router/pattern.h"
 #include "node/steer/pick.h"
 #include "pki/chain.h"
 #include "pki/jwks.h"

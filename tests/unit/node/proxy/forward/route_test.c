@@ -1,5 +1,5 @@
 /* Which requests a Route matches and where it sends them, from its YAML to what a client
- * sees. Precedence is tested in runtime_config/router_test.c. */
+ * sees. Precedence is tested in runtime_config/router/router_test.c. */
 #include "tests/unit/node/proxy/fixture.h"
 
 static struct origin one, two;

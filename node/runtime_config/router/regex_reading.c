@@ -1,12 +1,12 @@
 /* An escape may be spelled with syntax, as in "%3[Aa]" or "%(40|3A)". PCRE2 itself then
  * tells which escapes that part of the regex matches. */
-#include "node/runtime_config/regex_reading.h"
+#include "node/runtime_config/router/regex_reading.h"
 
 #include "base/buffer.h"
 #include "http/fields.h"
 #include "http/path_reading.h"
 #include "model/formats/regex_token.h"
-#include "node/runtime_config/pattern.h"
+#include "node/runtime_config/router/pattern.h"
 
 #include <stdio.h>
 

@@ -8,7 +8,7 @@
  *
  * \C is rejected, because it may split a character. */
 #define PCRE2_CODE_UNIT_WIDTH 8
-#include "node/runtime_config/pattern.h"
+#include "node/runtime_config/router/pattern.h"
 
 #include <pcre2.h>
 #include <pthread.h>

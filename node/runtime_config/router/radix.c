@@ -2,7 +2,7 @@
  * a prefix are adjacent, so a node is a range of routes. Its label is the common prefix of
  * the first and the last, its entries are the routes that end there, and its children are
  * the ranges with the same next byte. */
-#include "node/runtime_config/router_internal.h"
+#include "node/runtime_config/router/router_internal.h"
 
 #include <stdlib.h>
 

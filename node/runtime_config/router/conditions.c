@@ -3,7 +3,7 @@
  *
  * Queries use HTML form encoding: '&' separators, percent escapes and '+' for a space.
  * Values are decoded while they are compared, so only a regex needs a copy. */
-#include "node/runtime_config/conditions.h"
+#include "node/runtime_config/router/conditions.h"
 
 #include "http/fields.h"
 

@@ -1,10 +1,10 @@
 /* What routing learns about one request besides its route. It starts zeroed, lives as long
  * as the request, and borrows from the runtime config. */
-#ifndef GW_NODE_RUNTIME_CONFIG_MATCH_STATE_H
-#define GW_NODE_RUNTIME_CONFIG_MATCH_STATE_H
+#ifndef GW_NODE_RUNTIME_CONFIG_ROUTER_MATCH_STATE_H
+#define GW_NODE_RUNTIME_CONFIG_ROUTER_MATCH_STATE_H
 
 #include "base/arena.h"
-#include "node/runtime_config/pattern.h"
+#include "node/runtime_config/router/pattern.h"
 
 #define MATCH_STATE_ALIASES 4u
 

@@ -1,9 +1,9 @@
 /* A request as the router sees it. It borrows everything. Any thread. */
-#ifndef GW_NODE_RUNTIME_CONFIG_ROUTE_QUERY_H
-#define GW_NODE_RUNTIME_CONFIG_ROUTE_QUERY_H
+#ifndef GW_NODE_RUNTIME_CONFIG_ROUTER_ROUTE_QUERY_H
+#define GW_NODE_RUNTIME_CONFIG_ROUTER_ROUTE_QUERY_H
 
 #include "http/message.h"
-#include "node/runtime_config/match_state.h"
+#include "node/runtime_config/router/match_state.h"
 
 struct runtime_config_listener;
 

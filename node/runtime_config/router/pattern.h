@@ -4,8 +4,8 @@
  * A pattern is searched anywhere in the subject unless it has ^ and $. The subject is one
  * line: "." matches a newline, and "$" matches only at the very end. Patterns are read-only
  * and may be used by any thread. */
-#ifndef GW_NODE_RUNTIME_CONFIG_PATTERN_H
-#define GW_NODE_RUNTIME_CONFIG_PATTERN_H
+#ifndef GW_NODE_RUNTIME_CONFIG_ROUTER_PATTERN_H
+#define GW_NODE_RUNTIME_CONFIG_ROUTER_PATTERN_H
 
 #include "base/error.h"
 

@@ -1,10 +1,10 @@
 /* The router's memory layout, shared by the builder (radix.c) and the search (router.c).
  * Nodes and entries fill one cache line each, so that a lookup among thousands of routes
  * touches few cold lines. */
-#ifndef GW_NODE_RUNTIME_CONFIG_ROUTER_INTERNAL_H
-#define GW_NODE_RUNTIME_CONFIG_ROUTER_INTERNAL_H
+#ifndef GW_NODE_RUNTIME_CONFIG_ROUTER_ROUTER_INTERNAL_H
+#define GW_NODE_RUNTIME_CONFIG_ROUTER_ROUTER_INTERNAL_H
 
-#include "node/runtime_config/router.h"
+#include "node/runtime_config/router/router.h"
 
 #define ROUTER_LINE  64u
 #define LABEL_INLINE 16u

@@ -1,6 +1,6 @@
 /* The router: precedence, one rule at a time; then against a linear search over
  * thousands of random sets; then how its speed depends on the number of routes. */
-#include "node/runtime_config/router.h"
+#include "node/runtime_config/router/router.h"
 
 #include "base/rng.h"
 #include "base/time.h"

@@ -10,10 +10,10 @@
  * one tree per class that covers the host (labels + 2) and the prefixes of the path. Routes
  * of one path that differ by method, headers or query are tried in order, and so are
  * regexes. */
-#ifndef GW_NODE_RUNTIME_CONFIG_ROUTER_H
-#define GW_NODE_RUNTIME_CONFIG_ROUTER_H
+#ifndef GW_NODE_RUNTIME_CONFIG_ROUTER_ROUTER_H
+#define GW_NODE_RUNTIME_CONFIG_ROUTER_ROUTER_H
 
-#include "node/runtime_config/conditions.h"
+#include "node/runtime_config/router/conditions.h"
 
 struct plan;
 

@@ -7,7 +7,7 @@
  *
  * Hosts are hashed with XXH3. The keys come from the configuration, so a client cannot
  * flood a bucket. */
-#include "node/runtime_config/router_internal.h"
+#include "node/runtime_config/router/router_internal.h"
 
 #include "base/hash.h"
 #include "base/prefetch.h"

@@ -1,11 +1,11 @@
 /* A route's match conditions besides host, path and method: listeners, headers and query
  * parameters. All must hold. They are read-only and live in the runtime config's arena. Any
  * thread. */
-#ifndef GW_NODE_RUNTIME_CONFIG_CONDITIONS_H
-#define GW_NODE_RUNTIME_CONFIG_CONDITIONS_H
+#ifndef GW_NODE_RUNTIME_CONFIG_ROUTER_CONDITIONS_H
+#define GW_NODE_RUNTIME_CONFIG_ROUTER_CONDITIONS_H
 
-#include "node/runtime_config/pattern.h"
-#include "node/runtime_config/route_query.h"
+#include "node/runtime_config/router/pattern.h"
+#include "node/runtime_config/router/route_query.h"
 
 enum condition_type {
     CONDITION_PRESENT,

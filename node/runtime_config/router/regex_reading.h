@@ -1,7 +1,7 @@
 /* A path regex as it applies to a path whose reserved characters are decoded
  * (PATH_DECODE_RESERVED): "^/u/%40admin" must then match "/u/@admin". Any thread. */
-#ifndef GW_NODE_RUNTIME_CONFIG_REGEX_READING_H
-#define GW_NODE_RUNTIME_CONFIG_REGEX_READING_H
+#ifndef GW_NODE_RUNTIME_CONFIG_ROUTER_REGEX_READING_H
+#define GW_NODE_RUNTIME_CONFIG_ROUTER_REGEX_READING_H
 
 #include "base/arena.h"
 
