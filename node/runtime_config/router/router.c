@@ -13,6 +13,8 @@
 #include "base/prefetch.h"
 #include "base/table.h"
 
+#include <stdlib.h>
+
 #ifdef __SSE2__
 #include <emmintrin.h>
 #endif
@@ -164,6 +166,67 @@ struct router *router_build(struct arena *arena, const struct router_route *rout
     table_deinit(&gather.wildcards);
     arena_deinit(&gather.scratch);
     return built ? router : NULL;
+}
+
+struct router *router_change(const struct router *previous,
+                             const struct router_changes *changes)
+{
+    const size_t old_count = previous == NULL ? 0 : previous->route_count;
+    const size_t capacity = old_count + changes->added_count + 1;
+    struct arena *arena = malloc(sizeof *arena);
+    struct router *router = NULL;
+    size_t count = 0;
+
+    if (arena == NULL)
+        return NULL;
+    arena_init(arena, 0, 0);
+    const struct router_route **routes = arena_alloc(arena, capacity * sizeof(void *));
+    struct router_route *copies = arena_alloc(arena, capacity * sizeof *copies);
+    if (routes != NULL && copies != NULL) {
+        for (size_t i = 0; i < old_count; i++) {
+            size_t at = 0;
+            while (at < changes->removed_count &&
+                   changes->removed[at] != previous->routes[i])
+                at++;
+            if (at == changes->removed_count)
+                routes[count++] = previous->routes[i];
+        }
+        for (size_t i = 0; i < changes->added_count; i++)
+            routes[count++] = changes->added[i];
+        for (size_t i = 0; i < count; i++)
+            copies[i] = *routes[i];
+        router = router_build(arena, copies, count);
+    }
+    if (router == NULL) {
+        arena_deinit(arena);
+        free(arena);
+        return NULL;
+    }
+    router->references = 1;
+    router->arena = arena;
+    router->routes = routes;
+    router->route_count = count;
+    return router;
+}
+
+struct router *router_ref(const struct router *router)
+{
+    struct router *shared = (struct router *)(uintptr_t)router;
+
+    if (shared != NULL)
+        shared->references++;
+    return shared;
+}
+
+void router_unref(const struct router *router)
+{
+    struct router *shared = (struct router *)(uintptr_t)router;
+
+    if (shared == NULL || --shared->references > 0)
+        return;
+    struct arena *arena = shared->arena;
+    arena_deinit(arena);
+    free(arena);
 }
 
 /* --- searching ------------------------------------------------------------ */

@@ -55,6 +55,22 @@ struct router;
 /* Borrows `routes`. Returns NULL when out of memory. */
 struct router *router_build(struct arena *arena, const struct router_route *routes,
                             size_t count);
+
+struct router_changes {
+    const struct router_route *const *removed; /* as added earlier: the same addresses */
+    const struct router_route *const *added;
+    size_t removed_count, added_count;
+};
+
+/* Returns a new router with one reference, or NULL when out of memory. `previous` stays as
+ * it is; NULL stands for an empty router. A router borrows its routes: each must stay
+ * unchanged while a router that lists it is searched or changed. */
+struct router *router_change(const struct router *previous,
+                             const struct router_changes *changes);
+/* Both accept NULL. Neither reads a route, so the routes may be freed first. */
+struct router *router_ref(const struct router *router);
+void router_unref(const struct router *router);
+
 /* The plans of the route, or NULL. *ret_allowed: bits of the methods that routes
  * matching in all but the method would take; 0 when there is a route. If a regex has no
  * result, no route is found and query->state says why. */

@@ -76,6 +76,10 @@ struct router {
     struct host_table exact, wildcards;
     uint32_t wildcard_labels;     /* the most that any wildcard has */
     const struct host_class *any; /* NULL: none */
+    _Atomic uint32_t references;
+    struct arena *arena;
+    const struct router_route **routes;
+    size_t route_count;
 };
 
 _Static_assert(sizeof(struct radix_node) == ROUTER_LINE, "a node is a cache line");
