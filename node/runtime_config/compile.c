@@ -196,7 +196,7 @@ enum result runtime_config_compile(const struct catalog *catalog,
     if (result == GW_OK)
         result = compile_routes(&compile, err);
     if (result == GW_OK)
-        result = compile_locality(&compile, err);
+        result = compile_services_finish(&compile, err);
     if (result == GW_OK)
         result = compile_ban_exemptions(&compile, err);
     if (result == GW_OK)

@@ -12,7 +12,8 @@ bool compile_is_in_region(const struct compile *compile, struct slice region)
 }
 
 /* Keeps the order of the tiers. */
-static bool build_local_set(struct compile *compile, const struct target_service *service,
+static bool build_local_set(struct compile *compile, struct arena *arena,
+                            const struct target_service *service,
                             struct balance_set *ret_set)
 {
     const struct balance_set *all = &service->balance_set;
@@ -29,46 +30,20 @@ static bool build_local_set(struct compile *compile, const struct target_service
                     member->health_state, member->weight, tier, member->id, member->region};
         }
     }
-    return balance_set_build(&compile->runtime->arena, inputs, service->endpoint_count,
+    return balance_set_build(arena, inputs, service->endpoint_count,
                              service->balance == BALANCE_HASH, ret_set);
 }
 
-/* Returns false when out of memory. */
-static bool restrict_to_region(struct compile *compile,
-                               const struct target_service *service)
+bool compile_in_region(struct compile *compile, struct arena *arena,
+                       struct target_service *service)
 {
-    if (service == NULL || service->is_strictly_local || service->in_region != NULL)
+    if (service->is_strictly_local)
         return true;
-    struct target_service *local = arena_alloc(&compile->runtime->arena, sizeof *local);
+    struct target_service *local = arena_alloc(arena, sizeof *local);
     if (local == NULL)
         return false;
     *local = *service;
     local->is_strictly_local = true;
-    compile->runtime->services[service->number].in_region = local;
-    return build_local_set(compile, service, &local->balance_set);
-}
-
-static bool has_strict_service(const struct plan *plan)
-{
-    for (uint32_t i = 0; i < plan->split_count; i++)
-        if (plan->splits[i].service->is_strictly_local)
-            return true;
-    return false;
-}
-
-enum result compile_locality(struct compile *compile, struct error *err)
-{
-    const struct runtime_config *runtime = compile->runtime;
-
-    for (uint32_t i = 0; i < runtime->route_count; i++) {
-        const struct plan *plan = runtime->routes[i].plans;
-        if (!has_strict_service(plan))
-            continue;
-        if (!restrict_to_region(compile, plan->mirror) ||
-            (plan->fallback != NULL &&
-             !restrict_to_region(compile, plan->fallback->service)))
-            return error_set(err, GW_NO_MEMORY, "compile locality");
-        arena_reset(&compile->scratch);
-    }
-    return GW_OK;
+    service->in_region = local;
+    return build_local_set(compile, arena, service, &local->balance_set);
 }

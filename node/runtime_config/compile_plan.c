@@ -9,10 +9,10 @@
 #include <stdio.h>
 
 static enum result find_service(struct compile *compile, struct slice name,
-                                const struct target_service **ret_service,
+                                const struct service_handle **ret_service,
                                 struct error *err)
 {
-    *ret_service = runtime_config_service(compile->runtime, name);
+    *ret_service = compile_service_handle(compile, name);
     return *ret_service != NULL
                ? GW_OK
                : error_set(err, GW_INVALID, "service '%.*s' is not defined",

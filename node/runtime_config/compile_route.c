@@ -390,7 +390,7 @@ static enum result compile_tcp(struct compile *compile,
     if (plan->auth != NULL)
         compile_warn(compile, "auth, authorize: a TCP connection has no credentials, so "
                               "all connections are rejected");
-    split->service = runtime_config_service(runtime, resource->listener->service);
+    split->service = compile_service_handle(compile, resource->listener->service);
     split->weight = 1;
     if (split->service == NULL)
         return error_set(err, GW_INVALID, "Service '%.*s' is not defined",

@@ -310,9 +310,100 @@ enum result compile_services(struct compile *compile, struct error *err)
         struct target_service *service = &runtime->services[runtime->service_count];
         enum result result = compile_service(compile, resource, &spec, service, err);
         service->number = runtime->service_count++;
+        service->owner = runtime;
+        service->handle = service_handle_new(resource->name, service->number);
+        if (service->handle == NULL)
+            result = error_set(err, GW_NO_MEMORY, "compile service");
         if (result != GW_OK)
             return error_wrap(err, "%.*s", SLICE_ARG(compile->subject));
         arena_reset(&compile->scratch);
     }
     return compile_sticky_cookies(runtime, err);
+}
+
+const struct service_handle *compile_service_handle(const struct compile *compile,
+                                                    struct slice name)
+{
+    const struct target_service *service = runtime_config_service(compile->runtime, name);
+
+    return service == NULL ? NULL : service->handle;
+}
+
+bool compile_service_use(struct compile *compile, struct slice name, enum service_use use,
+                         int change)
+{
+    const struct service_handle *handle = compile_service_handle(compile, name);
+
+    if (handle == NULL)
+        return true;
+    struct target_service *service = &compile->runtime->services[handle->number];
+    if (use == SERVICE_USE_ROUTE)
+        service->route_count += (uint32_t)change;
+    service->is_auth_service |= use == SERVICE_USE_AUTH;
+    service->is_secondary |= use == SERVICE_USE_SECONDARY;
+    return true;
+}
+
+void compile_service_uses_reset(struct compile *compile)
+{
+    for (uint32_t i = 0; i < compile->runtime->service_count; i++) {
+        struct target_service *service = &compile->runtime->services[i];
+        service->route_count = 0;
+        service->is_auth_service = service->is_secondary = false;
+    }
+}
+
+uint32_t compile_service_route_count(const struct compile *compile, struct slice name)
+{
+    const struct target_service *service = runtime_config_service(compile->runtime, name);
+
+    return service == NULL ? 0 : service->route_count;
+}
+
+enum result compile_services_finish(struct compile *compile, struct error *err)
+{
+    struct runtime_config *runtime = compile->runtime;
+
+    for (uint32_t i = 0; i < runtime->service_count; i++) {
+        struct target_service *service = &runtime->services[i];
+        if (service->route_count > 2)
+            service->route_count = 2;
+        if (service->is_secondary && !compile_in_region(compile, &runtime->arena, service))
+            return error_set(err, GW_NO_MEMORY, "compile locality");
+    }
+    return GW_OK;
+}
+
+const struct target_service *target_service_ref(const struct target_service *service)
+{
+    if (service != NULL)
+        runtime_config_ref(service->owner);
+    return service;
+}
+
+void target_service_unref(const struct target_service *service)
+{
+    if (service != NULL)
+        runtime_config_unref(service->owner);
+}
+
+const struct target_service *runtime_config_service_of(const struct runtime_config *runtime,
+                                                       const struct service_handle *handle)
+{
+    return handle == NULL ? NULL : &runtime->services[handle->number];
+}
+
+void runtime_config_diff_services(const struct runtime_config *before,
+                                  const struct runtime_config *after,
+                                  service_diff_fn report, void *context)
+{
+    if (before == after)
+        return;
+    for (uint32_t i = 0; before != NULL && i < before->service_count; i++)
+        report(context, &before->services[i],
+               runtime_config_service(after, before->services[i].name));
+    for (uint32_t i = 0; i < after->service_count; i++)
+        if (before == NULL ||
+            runtime_config_service(before, after->services[i].name) == NULL)
+            report(context, NULL, &after->services[i]);
 }

@@ -18,7 +18,7 @@ struct dry_run_result {
 
     /* The prediction. */
     bool is_preflight;
-    const struct target_service *service; /* chosen by a split's `when`; or NULL */
+    const struct service_handle *service; /* chosen by a split's `when`; or NULL */
     unsigned status;                      /* of the rejection */
     struct slice reason;                  /* its reason code; empty: no rejection */
     struct slice by;         /* what rejects it, "Policy/partners"; may be empty */

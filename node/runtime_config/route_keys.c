@@ -6,15 +6,8 @@
 
 #include <stdio.h>
 
-/* Compiling is the only time that a runtime config is written to. */
-static struct target_service *writable(struct runtime_config *runtime,
-                                       const struct target_service *service)
-{
-    return &runtime->services[service->number];
-}
-
 static bool is_in_splits(const struct plan *plan, uint32_t count,
-                         const struct target_service *service)
+                         const struct service_handle *service)
 {
     for (uint32_t i = 0; i < count; i++)
         if (plan->splits[i].service == service)
@@ -22,41 +15,46 @@ static bool is_in_splits(const struct plan *plan, uint32_t count,
     return false;
 }
 
-static const struct target_service *fallback_of(const struct plan *plan)
+static const struct service_handle *fallback_of(const struct plan *plan)
 {
     return plan->fallback == NULL ? NULL : plan->fallback->service;
 }
 
-static void count_route(struct runtime_config *runtime, const struct plan *plan)
+static bool add_use(struct compile *compile, const struct service_handle *service,
+                    enum service_use use)
 {
-    const struct target_service *fallback = fallback_of(plan);
-
-    for (uint32_t i = 0; i < plan->split_count; i++)
-        if (!is_in_splits(plan, i, plan->splits[i].service))
-            writable(runtime, plan->splits[i].service)->route_count++;
-    if (fallback != NULL && !is_in_splits(plan, plan->split_count, fallback))
-        writable(runtime, fallback)->route_count++;
+    return service == NULL || compile_service_use(compile, service->name, use, 1);
 }
 
-static void mark_auth_service(struct runtime_config *runtime, const struct plan *plan)
+static bool count_route(struct compile *compile, const struct plan *plan)
+{
+    const struct service_handle *fallback = fallback_of(plan);
+
+    for (uint32_t i = 0; i < plan->split_count; i++)
+        if (!is_in_splits(plan, i, plan->splits[i].service) &&
+            !add_use(compile, plan->splits[i].service, SERVICE_USE_ROUTE))
+            return false;
+    return (is_in_splits(plan, plan->split_count, fallback) ||
+            add_use(compile, fallback, SERVICE_USE_ROUTE)) &&
+           add_use(compile, fallback, SERVICE_USE_SECONDARY) &&
+           add_use(compile, plan->mirror, SERVICE_USE_SECONDARY);
+}
+
+static bool count_auth_service(struct compile *compile, const struct plan *plan)
 {
     const struct auth_plan *auth = plan->auth == NULL ? NULL : plan->auth->auth;
-    const struct target_service *service =
-        auth == NULL || auth->forward == NULL
-            ? NULL
-            : runtime_config_service(runtime, auth->forward->service);
 
-    if (service != NULL)
-        writable(runtime, service)->is_auth_service = true;
+    return auth == NULL || auth->forward == NULL ||
+           compile_service_use(compile, auth->forward->service, SERVICE_USE_AUTH, 1);
 }
 
 static enum result take_slot(struct compile *compile, const struct plan *plan,
-                             const struct target_service *service,
+                             const struct service_handle *service,
                              struct health_slot **ret_slot, struct error *err)
 {
     char key[VERDICT_KEY_MAX];
 
-    if (service == NULL || service->route_count < 2)
+    if (service == NULL || compile_service_route_count(compile, service->name) < 2)
         return GW_OK;
     int size = snprintf(key, sizeof key, "%.*s:%.*s", SLICE_ARG(service->name),
                         SLICE_ARG(plan->route));
@@ -85,14 +83,18 @@ static enum result take_slots(struct compile *compile, struct plan *plans,
 enum result compile_route_keys(struct compile *compile, struct error *err)
 {
     struct runtime_config *runtime = compile->runtime;
+    bool has_memory = true;
 
+    compile_service_uses_reset(compile);
     for (uint32_t i = 0; i < runtime->route_count; i++)
-        count_route(runtime, runtime->routes[i].plans);
+        has_memory &= count_route(compile, runtime->routes[i].plans);
     for (uint32_t i = 0; i < runtime->plan_count; i++)
-        mark_auth_service(runtime, &runtime->plans[i]);
+        has_memory &= count_auth_service(compile, &runtime->plans[i]);
     for (uint32_t i = 0; i < runtime->listener_count; i++)
         if (runtime->listeners[i].tcp != NULL)
-            count_route(runtime, runtime->listeners[i].tcp);
+            has_memory &= count_route(compile, runtime->listeners[i].tcp);
+    if (!has_memory)
+        return error_set(err, GW_NO_MEMORY, "count the uses of services");
     for (uint32_t i = 0; i < runtime->route_count; i++)
         if (take_slots(compile, &runtime->plans[i * runtime->class_count], err) != GW_OK)
             return err->code;
@@ -103,12 +105,11 @@ struct health_slot *plan_find_route_health_state(const struct plan *plan,
                                                  const struct target_service *service)
 {
     for (uint32_t i = 0; i < plan->split_count; i++)
-        if (plan->splits[i].service == service)
+        if (plan->splits[i].service == service->handle)
             return plan->splits[i].health_state;
-    const struct target_service *fallback = fallback_of(plan);
-    return fallback != NULL && (fallback == service || fallback->in_region == service)
-               ? plan->fallback->health_state
-               : NULL;
+    const struct service_handle *fallback = fallback_of(plan);
+    return fallback != NULL && fallback == service->handle ? plan->fallback->health_state
+                                                           : NULL;
 }
 
 struct health_slot *runtime_config_route_health_state(const struct runtime_config *runtime,

@@ -37,6 +37,8 @@ void runtime_config_dispose(struct runtime_config *runtime)
         return;
     for (size_t i = 0; i < runtime->slot_count; i++)
         health_slot_unref(runtime->health_state, runtime->slots[i]);
+    for (uint32_t i = 0; i < runtime->service_count; i++)
+        service_handle_unref(runtime->services[i].handle);
     for (size_t i = 0; i < runtime->pattern_count; i++)
         pattern_free(runtime->patterns[i]);
     for (uint32_t i = 0; i < runtime->key_set_count; i++)
@@ -126,9 +128,9 @@ uint32_t runtime_config_service_count(const struct runtime_config *runtime)
 }
 
 const struct target_service *runtime_config_service_at(const struct runtime_config *runtime,
-                                                       uint32_t number)
+                                                       uint32_t index)
 {
-    return number < runtime->service_count ? &runtime->services[number] : NULL;
+    return index < runtime->service_count ? &runtime->services[index] : NULL;
 }
 
 struct health_state *runtime_config_health_state(const struct runtime_config *runtime)

@@ -25,6 +25,7 @@
 #include "node/policy/policy.h"
 #include "node/runtime_config/discovered.h"
 #include "node/runtime_config/router/route_query.h"
+#include "node/runtime_config/service_handle.h"
 #include "resilience/breaker/breaker.h"
 
 struct runtime_config;
@@ -50,7 +51,7 @@ struct target_endpoint {
     uint64_t id;    /* of the key, the same on every node */
 };
 
-/* Health check and circuit breaker settings. Services with equal settings may share one. */
+/* Health check and circuit breaker settings. */
 struct target_health_settings {
     struct breaker_rules rules;      /* without the revision, which is in the Service */
     uint32_t panic_below;            /* share of endpoints available, in 1/10,000 */
@@ -71,15 +72,18 @@ struct target_name {
     bool is_srv;
 };
 
+/* One version of a Service. Runtime configs share it for as long as nothing in it changes,
+ * so an equal pointer means an unchanged Service. */
 struct target_service {
     struct slice name;
+    const struct service_handle *handle; /* NULL for the relay */
     const struct target_endpoint *endpoints;
     uint32_t endpoint_count;
     struct health_slot *health_state; /* borrowed from the runtime config's reference */
     struct conditions failures;       /* what its breaker counts as a failure */
     bool ejects_on_5xx; /* a 5xx that is not in `failures` still counts for its endpoint */
     bool is_auth_service;   /* some Route sends its auth.forward requests to it */
-    uint32_t route_count;   /* Routes and TCP Listeners that send requests to it */
+    uint32_t route_count;   /* Routes and TCP Listeners that use it: 0, 1, or 2 for more */
     uint8_t panic;          /* enum panic_mode */
     bool is_panic_set;      /* the user has configured `panic` */
     bool is_strictly_local; /* `locality: strict` */
@@ -117,13 +121,20 @@ struct target_service {
     struct tls_upstream *check_tls; /* for HTTPS health checks without `tls`; or NULL */
     const struct target_health_settings *watch;
     uint64_t revision; /* of its last change */
-    uint32_t number;   /* dense 0..n-1 within the runtime config */
+    uint32_t number;   /* of its handle */
     uint32_t name_count;
+    struct runtime_config *owner;
+    bool is_secondary; /* the fallback or the mirror of a route */
     const struct target_name *names;
     /* The same Service without other regions, if it is the fallback or the mirror of a
-     * strict one (compile_locality.c); else NULL. */
+     * route and not strict itself (compile_locality.c); else NULL. */
     const struct target_service *in_region;
 };
+
+/* Keeps a Service beyond its runtime config; not for `in_region` or the relay. Both accept
+ * NULL. The last unref takes the health state's lock. */
+const struct target_service *target_service_ref(const struct target_service *service);
+void target_service_unref(const struct target_service *service);
 
 /* Finds an endpoint by "address:port", as verdicts name it, with a linear search. Returns
  * NULL if there is none or `service` is NULL. */
@@ -133,7 +144,7 @@ const struct target_endpoint *runtime_config_endpoint(const struct target_servic
 enum plan_action { PLAN_PROXY, PLAN_RESPOND, PLAN_REDIRECT };
 
 struct plan_split {
-    const struct target_service *service;
+    const struct service_handle *service;
     struct health_slot *health_state; /* see plan_route_health_state() */
     uint32_t weight;
     struct slice when_header, when_cookie, when_exact; /* empty: by weight */
@@ -150,7 +161,7 @@ struct plan_maintenance {
 };
 
 struct plan_fallback {
-    const struct target_service *service; /* NULL if `respond` is set */
+    const struct service_handle *service; /* NULL if `respond` is set */
     const struct plan *respond;           /* status, headers and body of a fixed response */
     struct health_slot *health_state;     /* see plan_route_health_state() */
 };
@@ -169,7 +180,7 @@ struct plan {
     struct slice path_pattern; /* for traces: "/api/..." */
     const struct filter_chain *filters;
     enum plan_action action;
-    const struct target_service *only;     /* the single Service, if there is no split */
+    const struct service_handle *only;     /* the single Service, if there is no split */
     struct health_slot *only_health_state; /* see plan_route_health_state() */
     const struct plan_split *splits;       /* one, with weight 1, for `service` */
     uint32_t split_count, weight_total;
@@ -194,7 +205,7 @@ struct plan {
     uint32_t respond_header_count;
     const struct plan_maintenance *maintenance; /* NULL: not in maintenance */
     const struct plan_fallback *fallback;       /* NULL: none */
-    const struct target_service *mirror;        /* NULL: none */
+    const struct service_handle *mirror;        /* NULL: none */
     uint32_t mirror_share;                      /* of requests, in 1/10,000 */
     /* policy */
     uint32_t timeout_ms; /* whole request; 0: none */
@@ -239,8 +250,8 @@ struct health_slot *plan_find_route_health_state(const struct plan *plan,
 static inline struct health_slot *
 plan_route_health_state(const struct plan *plan, const struct target_service *service)
 {
-    return plan->only == service ? plan->only_health_state
-                                 : plan_find_route_health_state(plan, service);
+    return plan->only == service->handle ? plan->only_health_state
+                                         : plan_find_route_health_state(plan, service);
 }
 /* The same by the Route's name. Also NULL if there is no such Route or `service` is NULL.
  */
@@ -484,9 +495,24 @@ const struct runtime_config_listener *
 runtime_config_listener_named(const struct runtime_config *runtime, struct slice name);
 const struct target_service *runtime_config_service(const struct runtime_config *runtime,
                                                     struct slice name);
+/* The version of a Service that one of the runtime config's plans uses. NULL if `handle` is
+ * NULL. */
+const struct target_service *runtime_config_service_of(const struct runtime_config *runtime,
+                                                       const struct service_handle *handle);
 uint32_t runtime_config_service_count(const struct runtime_config *runtime);
+/* `index` is below the count. It is not the Service's number, and does not follow the order
+ * of names. */
 const struct target_service *runtime_config_service_at(const struct runtime_config *runtime,
-                                                       uint32_t number);
+                                                       uint32_t index);
+/* `before` is NULL for a new Service, and `after` for a deleted one. Otherwise both have
+ * the same name. */
+typedef void (*service_diff_fn)(void *context, const struct target_service *before,
+                                const struct target_service *after);
+/* Reports the Services that differ. `before` may be NULL. If one runtime config descends
+ * from the other, the cost follows the number of differences. */
+void runtime_config_diff_services(const struct runtime_config *before,
+                                  const struct runtime_config *after,
+                                  service_diff_fn report, void *context);
 struct health_state *runtime_config_health_state(const struct runtime_config *runtime);
 /* NULL: relaying is off in both directions. */
 const struct runtime_config_relay *

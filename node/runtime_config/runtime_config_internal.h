@@ -132,8 +132,29 @@ enum result compile_slot(struct compile *compile, struct slice key,
                          struct health_slot **ret_slot, struct error *err);
 /* route_keys.c: after the plans of Routes and Listeners. */
 enum result compile_route_keys(struct compile *compile, struct error *err);
-/* compile_locality.c: after route_keys.c. */
-enum result compile_locality(struct compile *compile, struct error *err);
+/* How a Route or a Listener uses a Service. */
+enum service_use {
+    SERVICE_USE_ROUTE,     /* it sends requests there, also as a fallback; counted once */
+    SERVICE_USE_AUTH,      /* for auth.forward */
+    SERVICE_USE_SECONDARY, /* as a fallback or a mirror */
+    SERVICE_USE_COUNT
+};
+/* Borrowed from the runtime config. NULL: the Service is not defined. */
+const struct service_handle *compile_service_handle(const struct compile *compile,
+                                                    struct slice name);
+/* Adds (1) or removes (-1) a use. The counts carry over from the previous runtime config.
+ * The Service need not be defined. False: out of memory. */
+bool compile_service_use(struct compile *compile, struct slice name, enum service_use use,
+                         int change);
+/* Removes all uses, before all Routes and Listeners are counted again. */
+void compile_service_uses_reset(struct compile *compile);
+/* The uses of SERVICE_USE_ROUTE so far. */
+uint32_t compile_service_route_count(const struct compile *compile, struct slice name);
+/* Completes the Services once all uses are known. Earlier steps see only their handles. */
+enum result compile_services_finish(struct compile *compile, struct error *err);
+/* compile_locality.c: sets `in_region`. False: out of memory. */
+bool compile_in_region(struct compile *compile, struct arena *arena,
+                       struct target_service *service);
 /* Whether an endpoint of `region` counts as one of this node's region. */
 bool compile_is_in_region(const struct compile *compile, struct slice region);
 /* compile_relay.c: after services and routes. */

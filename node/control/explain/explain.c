@@ -181,11 +181,13 @@ static const struct target_service *likely_service(const struct dry_run_result *
     if (plan == NULL || plan->action != PLAN_PROXY)
         return NULL;
     if (plan->only != NULL || observation->service != NULL)
-        return plan->only != NULL ? plan->only : observation->service;
+        return runtime_config_service_of(
+            observation->runtime, plan->only != NULL ? plan->only : observation->service);
     for (uint32_t i = 0; i < plan->split_count; i++)
         if (plan->splits[i].weight > (best == NULL ? 0 : best->weight))
             best = &plan->splits[i];
-    return best == NULL ? NULL : best->service;
+    return best == NULL ? NULL
+                        : runtime_config_service_of(observation->runtime, best->service);
 }
 
 /* The eligible endpoints: those that are up and have a weight. */

@@ -210,9 +210,9 @@ struct prediction explain_upstream(const struct upstream_query *query,
         return prediction;
     }
     const struct target_service *other =
-        service->is_strictly_local && !fallback->service->is_strictly_local
-            ? fallback->service->in_region
-            : fallback->service;
+        runtime_config_service_of(query->runtime, fallback->service);
+    if (service->is_strictly_local && !other->is_strictly_local)
+        other = other->in_region;
     if (service->is_strictly_local && other->balance_set.member_count == 0)
         return prediction;
     const struct slice cause = prediction.reason;

@@ -139,8 +139,10 @@ static void describe_service(struct description *description)
 }
 
 static void emit_route_service(struct description *description, const struct plan *plan,
-                               const struct target_service *service, const char *role)
+                               const struct service_handle *handle, const char *role)
 {
+    const struct target_service *service =
+        runtime_config_service_of(description->runtime, handle);
     const struct health_slot *slot = plan_route_health_state(plan, service);
     struct json_writer *writer = &description->writer;
     char name[VERDICT_KEY_MAX];

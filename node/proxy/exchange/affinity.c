@@ -90,7 +90,7 @@ static uint64_t split_position(struct exchange *exchange, const struct route_que
     return (uint64_t)((unsigned __int128)point * plan->weight_total >> 64);
 }
 
-const struct target_service *affinity_service_by_condition(const struct plan *plan,
+const struct service_handle *affinity_service_by_condition(const struct plan *plan,
                                                            const struct route_query *query)
 {
     for (uint32_t i = 0; i < plan->split_count; i++)
@@ -99,7 +99,7 @@ const struct target_service *affinity_service_by_condition(const struct plan *pl
     return NULL;
 }
 
-const struct target_service *affinity_service(struct exchange *exchange,
+const struct service_handle *affinity_service(struct exchange *exchange,
                                               const struct route_query *query,
                                               struct slice client_ip)
 {
@@ -108,7 +108,7 @@ const struct target_service *affinity_service(struct exchange *exchange,
 
     if (plan->only != NULL)
         return plan->only;
-    const struct target_service *chosen = affinity_service_by_condition(plan, query);
+    const struct service_handle *chosen = affinity_service_by_condition(plan, query);
     if (chosen != NULL)
         return chosen;
     if (plan->weight_total == 0)

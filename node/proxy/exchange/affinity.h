@@ -23,11 +23,11 @@ struct affinity {
 /* Chooses the plan's service: that of the first split whose `when` matches, or else by
  * weight according to `splitBy`. Returns NULL if no split has weight. `query` is NULL for
  * a connection that is not HTTP; then only the address is used. */
-const struct target_service *affinity_service(struct exchange *exchange,
+const struct service_handle *affinity_service(struct exchange *exchange,
                                               const struct route_query *query,
                                               struct slice client_ip);
 /* The service of the first split whose `when` holds, or NULL if no split matches. */
-const struct target_service *affinity_service_by_condition(const struct plan *plan,
+const struct service_handle *affinity_service_by_condition(const struct plan *plan,
                                                            const struct route_query *query);
 /* Reads the hash key and the sticky cookie, once the service is known. `query` may be
  * NULL. */

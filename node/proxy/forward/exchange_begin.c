@@ -192,7 +192,7 @@ static enum reason write_head(struct exchange *exchange, const struct http_messa
 static enum reason choose_service(struct exchange *exchange,
                                   const struct template_vars *vars)
 {
-    const struct target_service *target =
+    const struct service_handle *target =
         affinity_service(exchange, vars->query, vars->client_ip);
     if (target == NULL)
         return REASON_NO_ENDPOINT;
@@ -379,7 +379,7 @@ static void filter_raw(struct filter_ctx *ctx, uint32_t from)
         exchange_fail(exchange, REASON_OVERLOADED);
         return;
     }
-    const struct target_service *target = affinity_service(exchange, NULL, client_ip);
+    const struct service_handle *target = affinity_service(exchange, NULL, client_ip);
     if (target == NULL) {
         exchange_fail(exchange, REASON_NO_ENDPOINT);
         return;

@@ -18,7 +18,8 @@ bool request_buffer_is_wanted(const struct exchange *exchange)
         return false;
     return exchange->service->target->buffers_requests ||
            (fallback != NULL && fallback->service != NULL &&
-            fallback->service->buffers_requests);
+            runtime_config_service_of(exchange->worker_config->runtime, fallback->service)
+                ->buffers_requests);
 }
 
 bool request_buffer_continue(struct exchange *exchange)

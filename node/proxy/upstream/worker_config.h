@@ -47,12 +47,13 @@ static inline struct worker_config *worker_config_pin(struct worker_config *work
  * `first` must. */
 static inline struct worker_config_service *
 worker_config_other(struct worker_config *worker_config, const struct target_service *first,
-                    const struct target_service *other)
+                    const struct service_handle *other)
 {
     struct worker_config_service *service = &worker_config->services[other->number];
 
-    return first->is_strictly_local && !other->is_strictly_local ? service->in_region
-                                                                 : service;
+    return first->is_strictly_local && !service->target->is_strictly_local
+               ? service->in_region
+               : service;
 }
 /* Accepts NULL. */
 void worker_config_unpin(struct worker_config *worker_config);
