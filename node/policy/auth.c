@@ -51,15 +51,6 @@ static bool compile_key(struct policy_compile *compile, const struct auth_api_ke
            (key->query.size == 0 || policy_note(compile, NOTE_SECRET_QUERY, key->query));
 }
 
-static const struct key_set *key_set_of(const struct policy_compile *compile,
-                                        struct slice name)
-{
-    for (uint32_t i = 0; i < compile->key_set_count; i++)
-        if (slice_equal(compile->key_sets[i].name, name))
-            return &compile->key_sets[i];
-    return NULL;
-}
-
 static bool compile_places(struct policy_compile *compile, const struct auth_jwt *policy,
                            struct jwt_plan *plan)
 {
@@ -104,28 +95,20 @@ static bool compile_claim_headers(struct policy_compile *compile,
 static bool compile_jwt(struct policy_compile *compile, const struct auth_jwt *policy,
                         struct auth_plan *auth)
 {
-    static const struct key_set none;
     struct jwt_plan *plan = arena_zalloc(compile->arena, sizeof *plan);
-    struct texts audience;
 
     if (plan == NULL || !compile_places(compile, policy, plan) ||
         !compile_claim_headers(compile, policy, plan) ||
         !texts_copy(compile->arena, policy->scopes.items, policy->scopes.count,
                     &plan->scopes) ||
         !texts_copy(compile->arena, policy->audience.items, policy->audience.count,
-                    &audience))
+                    &plan->audience))
         return false;
-    plan->keys = key_set_of(compile, policy->jwks);
-    if (plan->keys == NULL)
-        plan->keys = &none;
+    plan->jwks = arena_copy(compile->arena, policy->jwks);
     plan->forward = policy->forward;
-    plan->rules = (struct jwt_rules){.issuer = plan->keys->issuer,
-                                     .audience = audience.items,
-                                     .audience_count = audience.count,
-                                     .leeway_ms = plan->keys->leeway_ms};
     auth->jwt = plan;
     auth->count++;
-    return true;
+    return plan->jwks.data != NULL;
 }
 
 static bool compile_cert(struct policy_compile *compile,
@@ -185,13 +168,12 @@ static enum result compile_auth(struct policy_compile *compile,
     if (plan == NULL)
         return error_set(err, GW_NO_MEMORY, "compile auth");
     *plan = (struct auth_plan){.name = policy_section_name(compile->arena, &section),
-                               .consumers = compile->consumers,
                                .needs_all = policy->require == REQUIRE_ALL,
                                .is_optional = policy->optional,
                                .challenge = challenge_of(compile->arena, policy)};
     plan->asks_password = policy->basic != NULL;
     plan->count += plan->asks_password;
-    if (plan->name.data == NULL || plan->consumers == NULL ||
+    if (plan->name.data == NULL ||
         (policy->api_key != NULL && !compile_key(compile, policy->api_key, plan)) ||
         (policy->forward != NULL && !compile_forward(compile, policy->forward, plan)) ||
         (policy->client_cert != NULL &&

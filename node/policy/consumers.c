@@ -259,6 +259,11 @@ struct consumers *consumers_build(struct arena *arena, const struct catalog *cat
     return is_built ? consumers : NULL;
 }
 
+bool consumers_have_tiers(const struct consumers *consumers)
+{
+    return consumers->has_tiers;
+}
+
 const struct credential *consumers_find(const struct consumers *consumers,
                                         enum credential_kind kind, struct slice text,
                                         uint64_t wall_ms)

@@ -65,6 +65,8 @@ struct consumers *consumers_build(struct arena *arena, const struct catalog *cat
                                   uint64_t alone_ms,
                                   void (*warn)(void *context, const char *text),
                                   void *context);
+/* Whether some Consumer sets its own importance. */
+bool consumers_have_tiers(const struct consumers *consumers);
 /* Returns the credential that is valid at `wall_ms`, or NULL. */
 const struct credential *consumers_find(const struct consumers *consumers,
                                         enum credential_kind kind, struct slice text,

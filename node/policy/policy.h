@@ -152,8 +152,8 @@ struct jwt_source {
     struct slice name;
 };
 struct jwt_plan {
-    const struct key_set *keys;
-    struct jwt_rules rules;
+    struct slice jwks;     /* its name; the request's runtime config has the key set */
+    struct texts audience; /* one must match; empty: not checked */
     const struct jwt_source *places;
     uint32_t place_count;
     struct texts scopes;              /* all needed */
@@ -179,9 +179,8 @@ struct cert_plan {
 /* The compiled `auth` section, enforced by node/proxy/filters/auth.c. */
 struct auth_plan {
     struct slice name; /* "Policy/partners" */
-    const struct consumers *consumers;
-    bool needs_all;   /* all methods below must succeed, not just one */
-    bool is_optional; /* a request without credentials is allowed */
+    bool needs_all;    /* all methods below must succeed, not just one */
+    bool is_optional;  /* a request without credentials is allowed */
 
     uint8_t count;                      /* of enabled methods */
     const struct api_key_plan *api_key; /* NULL: not enabled */
@@ -308,9 +307,6 @@ struct policy_compile {
     void *context;
     /* May be NULL. `name` must live as long as the arena. False: out of memory. */
     bool (*note)(void *context, enum policy_note note, struct slice name);
-    const struct consumers *consumers; /* NULL if no policy needs them */
-    const struct key_set *key_sets;    /* by name */
-    uint32_t key_set_count;
     /* A cache of compiled `addresses` sections by name, because their lists can be long.
      * May be NULL. */
     struct table *addresses;

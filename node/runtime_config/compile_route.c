@@ -295,9 +295,6 @@ static struct policy_compile policy_compile_of(struct compile *compile)
                                    .open = compile_open,
                                    .secret_header = compile_secret_header,
                                    .context = compile,
-                                   .consumers = compile->consumers,
-                                   .key_sets = compile->runtime->key_sets,
-                                   .key_set_count = compile->runtime->key_set_count,
                                    .addresses = &compile->addresses};
 }
 

@@ -29,6 +29,21 @@ const struct consumers *lookup_consumers(const struct runtime_config *runtime)
     return runtime->consumers;
 }
 
+static int compare_key_set(const void *name, const void *set)
+{
+    return slice_compare(*(const struct slice *)name, ((const struct key_set *)set)->name);
+}
+
+const struct key_set *lookup_key_set(const struct runtime_config *runtime,
+                                     struct slice name)
+{
+    static const struct key_set none;
+    const struct key_set *found = bsearch(&name, runtime->key_sets, runtime->key_set_count,
+                                          sizeof *found, compare_key_set);
+
+    return found != NULL ? found : &none;
+}
+
 const struct key_set *lookup_key_sets(const struct runtime_config *runtime,
                                       uint32_t *ret_count)
 {

@@ -11,6 +11,9 @@ const struct plan *lookup_route(const struct runtime_config *runtime,
                                 const struct runtime_config_listener *listener,
                                 struct slice route);
 const struct consumers *lookup_consumers(const struct runtime_config *runtime);
+/* Never NULL: a Jwks that does not exist has no keys. */
+const struct key_set *lookup_key_set(const struct runtime_config *runtime,
+                                     struct slice name);
 /* One key set for each Jwks. */
 const struct key_set *lookup_key_sets(const struct runtime_config *runtime,
                                       uint32_t *ret_count);

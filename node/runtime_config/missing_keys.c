@@ -9,7 +9,7 @@ static bool is_used(const struct runtime_config *runtime, const struct key_set *
     for (uint32_t i = 0; i < runtime->plan_count; i++) {
         const struct plan_auth *auth = runtime->plans[i].auth;
         if (auth != NULL && auth->auth != NULL && auth->auth->jwt != NULL &&
-            auth->auth->jwt->keys == set)
+            slice_equal(auth->auth->jwt->jwks, set->name))
             return true;
     }
     return false;

@@ -277,6 +277,7 @@ static enum filter_result on_request(struct filter_ctx *ctx)
                                 .arena = &exchange->arena,
                                 .client_cert = exchange->downstream->peer->client_cert,
                                 .detail = &exchange->reason_detail,
+                                .runtime = exchange->worker_config->runtime,
                                 .auth = auth->auth,
                                 .query = query,
                                 .vars = vars,
@@ -341,6 +342,7 @@ static enum reason predict(const struct plan_auth *auth, struct dry_run_result *
     struct slice detail = SLICE("");
     struct auth_ctx auth_ctx = {.arena = dry_run->arena,
                                 .detail = &detail,
+                                .runtime = dry_run->runtime,
                                 .auth = auth->auth,
                                 .query = &query,
                                 .wall_ms = dry_run->wall_ms};

@@ -6,6 +6,7 @@
 #include "node/policy/jwks_unknown_keys.h"
 #include "node/proxy/filters/forward_auth.h"
 #include "node/proxy/filters/password_check.h"
+#include "node/runtime_config/lookup.h"
 #include "pki/base64.h"
 
 static void remove_header(struct auth_ctx *auth_ctx, struct slice name)
@@ -120,7 +121,7 @@ static enum auth_method check_key(struct auth_ctx *auth_ctx, struct slice key)
         !sha256_of((struct sha256 *)(uintptr_t)&state->sha256, key, hash))
         return AUTH_METHOD_BAD;
     const struct credential *credential =
-        consumers_find(auth_ctx->auth->consumers, CREDENTIAL_API_KEY,
+        consumers_find(lookup_consumers(auth_ctx->runtime), CREDENTIAL_API_KEY,
                        slice_of(hash, sizeof hash), auth_ctx->wall_ms);
     if (credential == NULL || credential->is_ambiguous ||
         identify_consumer(auth_ctx, credential->consumer) != AUTH_METHOD_GOOD)
@@ -232,24 +233,29 @@ static enum jwt_result verify(struct auth_ctx *auth_ctx, const struct jwt *jwt,
     return result;
 }
 
-static enum jwt_result validate_token(struct auth_ctx *auth_ctx,
-                                      const struct jwt_plan *plan, struct slice token,
-                                      struct jwt *jwt)
+static enum jwt_result validate_token(struct auth_ctx *auth_ctx, const struct key_set *keys,
+                                      struct slice token, struct jwt *jwt)
 {
     struct arena *arena = auth_ctx->arena;
+    const struct texts *audience = &auth_ctx->auth->jwt->audience;
+    const struct jwt_rules rules = {.issuer = keys->issuer,
+                                    .audience = audience->items,
+                                    .audience_count = audience->count,
+                                    .leeway_ms = keys->leeway_ms};
     enum jwt_result result = jwt_read(token, arena, jwt);
 
-    if (result == JWT_OK && plan->keys->jwks == NULL)
+    if (result == JWT_OK && keys->jwks == NULL)
         return JWT_NO_KEYS;
     if (result == JWT_OK)
-        result = verify(auth_ctx, jwt, plan->keys);
+        result = verify(auth_ctx, jwt, keys);
     if (result == JWT_OK)
         result = jwt_read_claims(jwt, arena);
-    return result == JWT_OK ? jwt_check(jwt, &plan->rules, auth_ctx->wall_ms) : result;
+    return result == JWT_OK ? jwt_check(jwt, &rules, auth_ctx->wall_ms) : result;
 }
 
 /* Identifies the client as the Consumer with this subject, or else by the subject. */
 static enum auth_method identify_by_subject(struct auth_ctx *auth_ctx,
+                                            const struct key_set *keys,
                                             const struct jwt *jwt)
 {
     const struct json_scan_value *claim = jwt_claim(jwt, SLICE("sub"));
@@ -260,13 +266,12 @@ static enum auth_method identify_by_subject(struct auth_ctx *auth_ctx,
         return AUTH_METHOD_GOOD;
     struct slice subject = json_scan_string(claim, arena);
     struct slice full =
-        arena_printf(arena, "%.*s|%.*s", SLICE_ARG(auth_ctx->auth->jwt->keys->issuer),
-                     SLICE_ARG(subject));
+        arena_printf(arena, "%.*s|%.*s", SLICE_ARG(keys->issuer), SLICE_ARG(subject));
     if (subject.data == NULL || full.data == NULL || !fields_is_value(subject))
         return AUTH_METHOD_BAD;
     auth_ctx->valid.jwt_subject = full;
     const struct credential *credential = consumers_find(
-        auth_ctx->auth->consumers, CREDENTIAL_SUBJECT, full, auth_ctx->wall_ms);
+        lookup_consumers(auth_ctx->runtime), CREDENTIAL_SUBJECT, full, auth_ctx->wall_ms);
     if (credential != NULL)
         return credential->is_ambiguous ? AUTH_METHOD_BAD
                                         : identify_consumer(auth_ctx, credential->consumer);
@@ -286,13 +291,14 @@ enum auth_method auth_method_by_token(struct auth_ctx *auth_ctx)
         return AUTH_METHOD_NONE;
     if (count > 1 || jwt == NULL)
         return reject_credential(auth_ctx, plan->forward);
-    enum jwt_result result = validate_token(auth_ctx, plan, token, jwt);
+    const struct key_set *keys = lookup_key_set(auth_ctx->runtime, plan->jwks);
+    enum jwt_result result = validate_token(auth_ctx, keys, token, jwt);
     if (result != JWT_OK) {
         *auth_ctx->detail = jwt_result_text(result);
         auth_ctx->is_unchecked |= result == JWT_NO_KEYS || result == JWT_NO_MEMORY;
         return reject_credential(auth_ctx, plan->forward);
     }
-    enum auth_method outcome = identify_by_subject(auth_ctx, jwt);
+    enum auth_method outcome = identify_by_subject(auth_ctx, keys, jwt);
     if (outcome == AUTH_METHOD_BAD)
         return reject_credential(auth_ctx, plan->forward);
     auth_ctx->principal.jwt = auth_ctx->valid.jwt = jwt;
@@ -308,7 +314,7 @@ static enum auth_method look_up(struct auth_ctx *auth_ctx, enum credential_kind 
                                 struct slice text)
 {
     const struct credential *credential =
-        consumers_find(auth_ctx->auth->consumers, kind, text, auth_ctx->wall_ms);
+        consumers_find(lookup_consumers(auth_ctx->runtime), kind, text, auth_ctx->wall_ms);
 
     return credential == NULL         ? AUTH_METHOD_NONE
            : credential->is_ambiguous ? AUTH_METHOD_BAD
@@ -365,7 +371,7 @@ static bool take_basic(struct auth_ctx *auth_ctx, struct slice *ret_pair)
 
 enum auth_method auth_method_by_password(struct auth_ctx *auth_ctx)
 {
-    const struct consumers *consumers = auth_ctx->auth->consumers;
+    const struct consumers *consumers = lookup_consumers(auth_ctx->runtime);
     struct slice pair;
 
     if (!take_basic(auth_ctx, &pair))

@@ -50,6 +50,7 @@ struct auth_ctx {
     struct auth_state *state;              /* NULL: out of memory */
     const struct client_cert *client_cert; /* NULL: no client certificate */
     struct slice *detail;                  /* receives the cause of a rejection */
+    const struct runtime_config *runtime;  /* has the Consumers and the key sets */
     const struct auth_plan *auth;
     struct route_query *query;
     const struct template_vars *vars;

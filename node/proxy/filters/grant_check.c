@@ -89,6 +89,12 @@ static const struct auth_plan *auth_of(const struct plan *plan)
 
 /* ---- credentials ---- */
 
+/* The runtime config that authenticated the request. */
+static const struct runtime_config *pinned_runtime(const struct recheck *recheck)
+{
+    return recheck->exchange->worker_config->runtime;
+}
+
 static void reject(struct recheck *recheck, enum revocation_cause cause)
 {
     if (recheck->cause == REVOCATION_NONE)
@@ -187,8 +193,10 @@ static bool is_same_key(const struct jwk *a, const struct jwk *b)
 static bool accepts_token(const struct recheck *recheck, const struct key_set *set)
 {
     const struct grant_credentials *kept = &recheck->exchange->grant->credentials;
+    const struct key_set *was =
+        lookup_key_set(pinned_runtime(recheck), recheck->auth->jwt->jwks);
 
-    if (!slice_equal(set->issuer, recheck->auth->jwt->keys->issuer) ||
+    if (!slice_equal(set->issuer, was->issuer) ||
         (set->algorithms >> kept->jwt->algorithm & 1) == 0)
         return false;
     for (size_t i = 0; set->jwks != NULL && i < set->jwks->count; i++)
@@ -205,7 +213,7 @@ static bool has_signing_key(const struct recheck *recheck)
     const struct key_set *sets = lookup_key_sets(recheck->runtime, &count);
 
     if (auth != NULL && auth->jwt != NULL)
-        return accepts_token(recheck, auth->jwt->keys);
+        return accepts_token(recheck, lookup_key_set(recheck->runtime, auth->jwt->jwks));
     for (uint32_t i = 0; i < count; i++)
         if (accepts_token(recheck, &sets[i]))
             return true;
@@ -218,7 +226,7 @@ static void check_token(struct recheck *recheck, const struct grant_credentials 
     const struct credential *was = NULL, *is = NULL;
 
     if (kept->jwt_subject.size > 0) {
-        was = consumers_find(recheck->auth->consumers, CREDENTIAL_SUBJECT,
+        was = consumers_find(lookup_consumers(pinned_runtime(recheck)), CREDENTIAL_SUBJECT,
                              kept->jwt_subject, 0);
         is = find(recheck, CREDENTIAL_SUBJECT, kept->jwt_subject);
     }
@@ -236,14 +244,15 @@ static void check_token(struct recheck *recheck, const struct grant_credentials 
 static void check_certificate(struct recheck *recheck)
 {
     const struct client_info *peer = recheck->exchange->downstream->peer;
-    struct auth_plan newest = *recheck->auth;
-    struct auth_ctx before = {.auth = recheck->auth,
+    struct auth_ctx before = {.runtime = pinned_runtime(recheck),
+                              .auth = recheck->auth,
                               .client_cert = peer->client_cert != NULL
                                                  ? peer->client_cert
                                                  : peer->unused_client_cert};
-    struct auth_ctx now = {.auth = &newest, .client_cert = peer->client_cert};
+    struct auth_ctx now = {.runtime = recheck->runtime,
+                           .auth = recheck->auth,
+                           .client_cert = peer->client_cert};
 
-    newest.consumers = lookup_consumers(recheck->runtime);
     auth_method_by_certificate(&before);
     recheck->had_consumer |= before.principal.known != NULL;
     const enum auth_method outcome = auth_method_by_certificate(&now);

@@ -2,15 +2,21 @@
  * region is over its capacity. worker/overload.h measures the load. */
 #include "node/proxy/exchange/filter.h"
 #include "node/proxy/forward/peer_relay_out.h"
+#include "node/runtime_config/lookup.h"
 
-/* If Consumers have an importance of their own, authentication runs first, even under load.
- */
-static bool depends_on_consumer(const struct plan *plan)
+static bool authenticates(const struct plan *plan)
 {
     const struct plan_auth *auth = plan->auth;
 
-    return auth != NULL && auth->auth != NULL && auth->auth->consumers != NULL &&
-           auth->auth->consumers->has_tiers;
+    return auth != NULL && auth->auth != NULL;
+}
+
+/* If Consumers have an importance of their own, authentication runs first, even under load.
+ */
+static bool depends_on_consumer(const struct filter_ctx *ctx)
+{
+    return authenticates(ctx->plan) &&
+           consumers_have_tiers(lookup_consumers(ctx->exchange->worker_config->runtime));
 }
 
 /* A request that this node would shed may be relayed to a less loaded node. */
@@ -46,7 +52,12 @@ static enum filter_result check_early(struct filter_ctx *ctx)
 {
     if (ctx->is_tcp)
         return check_node(ctx) == FILTER_CONTINUE ? check_region(ctx) : FILTER_REJECT;
-    return depends_on_consumer(ctx->plan) ? FILTER_CONTINUE : check_node(ctx);
+    return depends_on_consumer(ctx) ? FILTER_CONTINUE : check_node(ctx);
+}
+
+static enum filter_result check_authenticated(struct filter_ctx *ctx)
+{
+    return depends_on_consumer(ctx) ? check_node(ctx) : FILTER_CONTINUE;
 }
 
 const struct filter_type shed_filter = {
@@ -60,8 +71,8 @@ const struct filter_type shed_by_consumer_filter = {
     .name = "shed by consumer",
     .stage = FILTER_STAGE_AUTH,
     .tcp = FILTER_TCP_SKIP,
-    .is_used = depends_on_consumer,
-    .on_request = check_node,
+    .is_used = authenticates,
+    .on_request = check_authenticated,
 };
 
 /* After all other checks: a shed request counts as load, which a rejected one must not. */
