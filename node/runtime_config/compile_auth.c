@@ -123,7 +123,7 @@ bool compile_note(void *context, enum policy_note note, struct slice name)
 }
 
 enum result compile_auth(struct compile *compile, const struct policy_set *set,
-                         struct plan *plan, struct error *err)
+                         struct plan_policy *plan, struct error *err)
 {
     if (set->auth == NULL && set->authorize_count == 0)
         return GW_OK;

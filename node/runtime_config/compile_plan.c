@@ -360,6 +360,13 @@ static bool plan_pattern(struct arena *arena, const struct router_route *route,
     return true;
 }
 
+uint64_t compile_plan_serial(void)
+{
+    static atomic_uint_fast64_t last;
+
+    return atomic_fetch_add_explicit(&last, 1, memory_order_relaxed) + 1;
+}
+
 enum result compile_plan(struct compile *compile, const struct resource *resource,
                          const struct router_route *route, struct plan *ret_plan,
                          struct error *err)
@@ -368,7 +375,7 @@ enum result compile_plan(struct compile *compile, const struct resource *resourc
     enum result result;
 
     ret_plan->route = route->name;
-    ret_plan->revision = compile->runtime->revision;
+    ret_plan->serial = compile_plan_serial();
     ret_plan->match_regex = route->pattern;
     if (!plan_pattern(&compile->runtime->arena, route, ret_plan))
         return error_set(err, GW_NO_MEMORY, "compile the path");

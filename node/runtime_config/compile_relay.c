@@ -135,25 +135,27 @@ static void init_relay(struct runtime_config_relay *relay,
         .speaks_http1 = true,
         .number = runtime->listener_count};
     /* The first gateway sends its deadline, and retries by its own rules. */
+    static const struct plan_policy policy = {
+        .idle_ms = RELAY_IDLE_MS,
+        .progress = {.tcp_keep_alive_ms = RELAY_IDLE_MS},
+        .tier = TIER_NORMAL,
+        .retry = {.max = 1,
+                  .tries_all_endpoints = true,
+                  .resends_hung = true,
+                  .connect_failure = true,
+                  .reset = true,
+                  .methods = RELAY_METHODS,
+                  .backoff_ms = 25,
+                  .backoff_max_ms = 250,
+                  .buffer_bytes = 64u << 10},
+        .log_sample = GW_ABSENT_SHARE,
+        .trace_sample = GW_ABSENT_SHARE,
+    };
     relay->plan = (struct plan){.route = SLICE(RUNTIME_CONFIG_RELAY),
-                                .revision = runtime->revision,
+                                .serial = compile_plan_serial(),
+                                .policy = &policy,
                                 .action = PLAN_PROXY,
-                                .idle_ms = RELAY_IDLE_MS,
-                                .progress = {.tcp_keep_alive_ms = RELAY_IDLE_MS},
-                                .tier = TIER_NORMAL,
-                                .retry = {.max = 1,
-                                          .tries_all_endpoints = true,
-                                          .resends_hung = true,
-                                          .connect_failure = true,
-                                          .reset = true,
-                                          .methods = RELAY_METHODS,
-                                          .backoff_ms = 25,
-                                          .backoff_max_ms = 250,
-                                          .buffer_bytes = 64u << 10},
-                                .log_sample = GW_ABSENT_SHARE,
-                                .trace_sample = GW_ABSENT_SHARE,
-                                .any_upgrade = true,
-                                .number = runtime->plan_count};
+                                .any_upgrade = true};
 }
 
 /* Compiles the region's egress breaker. The health thread writes its slot; requests do not

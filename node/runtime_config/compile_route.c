@@ -224,7 +224,7 @@ static enum result compile_match(struct compile *compile, const struct resource 
 
 /* --- policies and plans --- */
 
-static void plan_policy(struct plan *plan, const struct policy_set *set)
+static void plan_policy(struct plan_policy *plan, const struct policy_set *set)
 {
     plan->timeout_ms = set->timeout_ms;
     plan->idle_ms = set->idle_ms;
@@ -257,7 +257,7 @@ static void plan_policy(struct plan *plan, const struct policy_set *set)
 /* A Route's own `addresses.allow` must not lift the bans of a mandatory Policy. */
 static enum result limit_ban_exemptions(struct arena *arena,
                                         const struct effective *effective,
-                                        struct plan *plan, struct error *err)
+                                        struct plan_policy *plan, struct error *err)
 {
     const struct effective_stack *bans = &effective->ban, *stack = &effective->addresses;
     const bool has_mandatory_bans =
@@ -324,16 +324,20 @@ static enum result compile_policy(struct compile *compile, const struct resource
     if (!effective_policy(&compile->scratch, compile->catalog,
                           compile->class_listeners[class], resource, &effective))
         return error_set(err, GW_NO_MEMORY, "effective policy");
+    struct plan_policy *own = arena_zalloc(policy.arena, sizeof *own);
+    if (own == NULL)
+        return error_set(err, GW_NO_MEMORY, "effective policy");
+    plan->policy = own;
     enum result result = policies_compile(&policy, &effective, &set, err);
     if (result == GW_OK)
-        result = compile_auth(compile, &set, plan, err);
+        result = compile_auth(compile, &set, own, err);
     if (result == GW_OK) {
-        plan_policy(plan, &set);
-        result = limit_ban_exemptions(policy.arena, &effective, plan, err);
+        plan_policy(own, &set);
+        result = limit_ban_exemptions(policy.arena, &effective, own, err);
     }
     if (result == GW_OK && set.anomaly != NULL) {
         plan->route_stat = hash_stable(plan->route) | 1;
-        plan->anomaly = set.anomaly;
+        own->anomaly = set.anomaly;
         compile->runtime->settings.watches_routes = true;
     }
     if (result == GW_OK && set.log_sample != GW_ABSENT_SHARE)
@@ -356,7 +360,6 @@ static enum result compile_one(struct compile *compile, const struct resource *r
     for (uint32_t class = 0; class < runtime->class_count && result == GW_OK; class ++) {
         plans[class] = shared;
         plans[class].match = route;
-        plans[class].number = (uint32_t)(&plans[class] - runtime->plans);
         result = compile_policy(compile, resource, class, &plans[class], err);
     }
     route->plans = plans;
@@ -376,15 +379,17 @@ static enum result compile_tcp(struct compile *compile,
     struct effective effective;
     struct policy_set set;
 
-    if (split == NULL ||
+    struct plan_policy *own = arena_zalloc(policy.arena, sizeof *own);
+    plan->policy = own;
+    if (split == NULL || own == NULL ||
         !effective_policy(&compile->scratch, compile->catalog, resource, NULL, &effective))
         return error_set(err, GW_NO_MEMORY, "compile listener");
     enum result result = policies_compile(&policy, &effective, &set, err);
     if (result == GW_OK)
-        result = compile_auth(compile, &set, plan, err);
+        result = compile_auth(compile, &set, own, err);
     if (result != GW_OK)
         return result;
-    if (plan->auth != NULL)
+    if (own->auth != NULL)
         compile_warn(compile, "auth, authorize: a TCP connection has no credentials, so "
                               "all connections are rejected");
     split->service = compile_service_handle(compile, resource->listener->service);
@@ -392,13 +397,13 @@ static enum result compile_tcp(struct compile *compile,
     if (split->service == NULL)
         return error_set(err, GW_INVALID, "Service '%.*s' is not defined",
                          SLICE_ARG(resource->listener->service));
-    plan_policy(plan, &set);
+    plan_policy(own, &set);
     plan->route = arena_printf(&runtime->arena, "Listener/%.*s", SLICE_ARG(listener->name));
-    plan->revision = runtime->revision;
+    plan->serial = compile_plan_serial();
     plan->only = split->service;
     plan->splits = split;
     plan->split_count = plan->weight_total = 1;
-    plan->number = runtime->plan_count++;
+    runtime->plan_count++;
     listener->tcp = plan;
     return plan->route.data == NULL
                ? error_set(err, GW_NO_MEMORY, "compile listener")
@@ -414,8 +419,7 @@ static enum result compile_redirects(struct compile *compile,
     const struct resource *resource =
         catalog_get(compile->catalog, KIND_LISTENER, listener->name);
     struct policy_compile policy = policy_compile_of(compile);
-    struct plan base = {.revision = compile->runtime->revision,
-                        .path_pattern = SLICE("/*")};
+    struct plan base = {.serial = compile_plan_serial(), .path_pattern = SLICE("/*")};
     struct effective effective;
     struct policy_set set;
 
@@ -423,12 +427,14 @@ static enum result compile_redirects(struct compile *compile,
         return GW_OK;
     base.route =
         arena_printf(&compile->runtime->arena, "Listener/%.*s", SLICE_ARG(listener->name));
-    if (base.route.data == NULL ||
+    struct plan_policy *own = arena_zalloc(policy.arena, sizeof *own);
+    base.policy = own;
+    if (base.route.data == NULL || own == NULL ||
         !effective_policy(&compile->scratch, compile->catalog, resource, NULL, &effective))
         return error_set(err, GW_NO_MEMORY, "compile httpsRedirects");
     if (policies_compile(&policy, &effective, &set, err) != GW_OK)
         return err->code;
-    plan_policy(&base, &set);
+    plan_policy(own, &set);
     if (compile_filters(compile, &base, &effective, &base.filters, err) != GW_OK)
         return err->code;
     return https_redirect_compile(compile, resource->listener, &base, listener, err);

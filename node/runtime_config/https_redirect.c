@@ -59,7 +59,7 @@ enum result https_redirect_compile(struct compile *compile,
         const struct https_redirect *redirect = &spec->https_redirects.items[i];
         struct plan *plan = &runtime->plans[runtime->plan_count];
         *plan = *base;
-        plan->number = runtime->plan_count++;
+        runtime->plan_count++;
         plan->action = PLAN_REDIRECT;
         plan->status = 308; /* keeps the method and the body (RFC 9110 §15.4.9) */
         plan->https_port = target_port(compile, redirect);

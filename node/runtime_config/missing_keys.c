@@ -7,7 +7,7 @@
 static bool is_used(const struct runtime_config *runtime, const struct key_set *set)
 {
     for (uint32_t i = 0; i < runtime->plan_count; i++) {
-        const struct plan_auth *auth = runtime->plans[i].auth;
+        const struct plan_auth *auth = runtime->plans[i].policy->auth;
         if (auth != NULL && auth->auth != NULL && auth->auth->jwt != NULL &&
             slice_equal(auth->auth->jwt->jwks, set->name))
             return true;

@@ -20,5 +20,5 @@ const struct plan *runtime_config_preflight_plan(const struct runtime_config *ru
     struct route_query announced_query = *query;
     announced_query.message = &announced;
     const struct plan *plan = runtime_config_plan(runtime, &announced_query, &allowed);
-    return plan != NULL && plan->cors != NULL ? plan : NULL;
+    return plan != NULL && plan->policy->cors != NULL ? plan : NULL;
 }

@@ -9,7 +9,7 @@ enum result request_method_normalize(struct route_query *query, const struct pla
     const struct http_message *message = query->message;
 
     if (message->method != HTTP_METHOD_OTHER ||
-        (plan->auth == NULL && (plan->match == NULL || !plan->match->has_methods)))
+        (plan->policy->auth == NULL && (plan->match == NULL || !plan->match->has_methods)))
         return GW_OK;
     const enum http_method method = router_method_of(message->method_name);
     if (method == HTTP_METHOD_HEAD || method == HTTP_METHOD_CONNECT)

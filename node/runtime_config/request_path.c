@@ -57,15 +57,6 @@ struct check {
     char *route_buffer;               /* for a reading of the route's path */
 };
 
-/* NULL for a plan that belongs to a Listener. */
-static const struct router_route *route_of(const struct runtime_config *runtime,
-                                           const struct plan *plan)
-{
-    const uint32_t number = plan->number / runtime->class_count;
-
-    return number < runtime->route_count ? &runtime->routes[number] : NULL;
-}
-
 /* *ret_allowed is as for router_find(). */
 static const struct router_route *find_route(const struct check *check, struct slice path,
                                              unsigned reading, uint32_t *ret_allowed)
@@ -78,7 +69,7 @@ static const struct router_route *find_route(const struct check *check, struct s
     query.path = path;
     const struct plan *plans = router_find(
         is_decoded ? runtime->decoded_router : runtime->router, &query, ret_allowed);
-    return plans == NULL ? NULL : route_of(runtime, plans);
+    return plans == NULL ? NULL : plans->match;
 }
 
 /* A route may ask for the unusual bytes itself, as "/projects/a%2Fb" does. Its own path is
@@ -122,12 +113,14 @@ static bool is_other_spelling(const struct check *check, const struct router_rou
 /* Whether `plan` could stop, limit or sanitise a request that `chosen` forwards. */
 static bool restricts(const struct plan *plan, const struct plan *chosen)
 {
-    return plan->action != PLAN_PROXY || plan->auth != NULL || plan->maintenance != NULL ||
-           plan->addresses_count > 0 || plan->rate_limit_count > 0 ||
-           plan->in_flight_count > 0 || plan->ban_count > 0 || plan->anomaly != NULL ||
-           plan->bulkhead.in_flight > 0 || plan->request_header_count > 0 ||
-           (plan->body_bytes != 0 &&
-            (chosen->body_bytes == 0 || plan->body_bytes < chosen->body_bytes));
+    return plan->action != PLAN_PROXY || plan->policy->auth != NULL ||
+           plan->maintenance != NULL || plan->policy->addresses_count > 0 ||
+           plan->policy->rate_limit_count > 0 || plan->policy->in_flight_count > 0 ||
+           plan->policy->ban_count > 0 || plan->policy->anomaly != NULL ||
+           plan->bulkhead.in_flight > 0 || plan->policy->request_header_count > 0 ||
+           (plan->policy->body_bytes != 0 &&
+            (chosen->policy->body_bytes == 0 ||
+             plan->policy->body_bytes < chosen->policy->body_bytes));
 }
 
 static const struct plan *plan_of(const struct check *check,
@@ -221,7 +214,7 @@ static enum result check_readings(const struct check *check, struct slice path)
 static bool is_equivalent(const struct check *check, struct slice variant,
                           struct arena *arena)
 {
-    const struct plan_auth *auth = check->plan->auth;
+    const struct plan_auth *auth = check->plan->policy->auth;
 
     for (uint32_t i = 0; auth != NULL && i < auth->authorize_count; i++)
         if (!auth->authorize[i].is_dry_run &&
@@ -265,8 +258,8 @@ static bool is_obfuscated(struct slice path)
 
 static bool has_forward_auth(const struct plan *plan)
 {
-    return plan->auth != NULL && plan->auth->auth != NULL &&
-           plan->auth->auth->forward != NULL;
+    return plan->policy->auth != NULL && plan->policy->auth->auth != NULL &&
+           plan->policy->auth->auth->forward != NULL;
 }
 
 enum result request_path_check(const struct runtime_config *runtime,
@@ -279,7 +272,7 @@ enum result request_path_check(const struct runtime_config *runtime,
     if (has_forward_auth(plan) && is_obfuscated(query->sent_path))
         query->sent_path = query->path;
     struct check check = {
-        .runtime = runtime, .query = query, .plan = plan, .route = route_of(runtime, plan)};
+        .runtime = runtime, .query = query, .plan = plan, .route = plan->match};
     if (check.route == NULL)
         return GW_OK;
     const struct slice sent = route_query_sent_path(query);

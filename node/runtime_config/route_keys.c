@@ -42,7 +42,8 @@ static bool count_route(struct compile *compile, const struct plan *plan)
 
 static bool count_auth_service(struct compile *compile, const struct plan *plan)
 {
-    const struct auth_plan *auth = plan->auth == NULL ? NULL : plan->auth->auth;
+    const struct auth_plan *auth =
+        plan->policy->auth == NULL ? NULL : plan->policy->auth->auth;
 
     return auth == NULL || auth->forward == NULL ||
            compile_service_use(compile, auth->forward->service, SERVICE_USE_AUTH, 1);

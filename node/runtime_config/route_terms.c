@@ -222,15 +222,17 @@ static bool headers_name_route(const struct header_change *changes, uint32_t cou
 /* Whether a setting, inherited or not, counts or expands differently on each Route. */
 static bool depends_on_route(const struct plan *plan)
 {
-    for (uint32_t i = 0; i < plan->rate_limit_count; i++)
-        if (plan->rate_limits[i].key == KEY_ROUTE)
+    for (uint32_t i = 0; i < plan->policy->rate_limit_count; i++)
+        if (plan->policy->rate_limits[i].key == KEY_ROUTE)
             return true;
-    for (uint32_t i = 0; i < plan->in_flight_count; i++)
-        if (plan->in_flight[i].who.key == KEY_ROUTE)
+    for (uint32_t i = 0; i < plan->policy->in_flight_count; i++)
+        if (plan->policy->in_flight[i].who.key == KEY_ROUTE)
             return true;
-    return plan->anomaly != NULL || names_route(plan->rewrite_host) ||
-           headers_name_route(plan->request_headers, plan->request_header_count) ||
-           headers_name_route(plan->response_headers, plan->response_header_count);
+    return plan->policy->anomaly != NULL || names_route(plan->rewrite_host) ||
+           headers_name_route(plan->policy->request_headers,
+                              plan->policy->request_header_count) ||
+           headers_name_route(plan->policy->response_headers,
+                              plan->policy->response_header_count);
 }
 
 static bool is_same_term(const struct term *a, const struct term *b)
@@ -262,7 +264,7 @@ bool route_terms_cover(const struct runtime_config *runtime, const struct plan *
         if (next < needs->count && is_same_term(term, &needs->items[next]))
             found = next + 1;
         else if ((term->flags & TERM_RESTRICTS) == 0 ||
-                 (other->auth != NULL && strcmp(term->field->name, "auth") == 0))
+                 (other->policy->auth != NULL && strcmp(term->field->name, "auth") == 0))
             return false;
     }
     return skip_terms(needs, found, NULL) == needs->count && !depends_on_route(other);

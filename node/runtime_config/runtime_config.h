@@ -173,10 +173,41 @@ struct plan_auth {
     uint32_t authorize_count;
 };
 
+/* The effective policy of a plan. Plans with the same effective policy share one. */
+struct plan_policy {
+    uint32_t timeout_ms; /* whole request; 0: none */
+    uint32_t idle_ms;
+    struct progress_plan progress;
+    uint64_t body_bytes;    /* 0: unlimited */
+    uint8_t tier;           /* of importance, see policy.h */
+    uint8_t secret_headers; /* enum secret_headers */
+    uint32_t log_sample;    /* in 1/10,000; GW_ABSENT_SHARE: the Cluster's setting */
+    uint32_t trace_sample;  /* the same */
+    uint32_t request_header_count, response_header_count;
+    uint32_t addresses_count, ban_exemption_count, ban_count;
+    uint32_t rate_limit_count, in_flight_count;
+    const struct header_change *request_headers, *response_headers;
+    const struct addresses_plan *const *addresses; /* allow and deny lists */
+    /* Those of `addresses` whose `allow` exempts a client from bans. */
+    const struct addresses_plan *const *ban_exemptions;
+    const struct anomaly_plan *anomaly;   /* NULL: none */
+    const struct ban_plan *bans;          /* when to ban a client for failed requests */
+    const struct plan_auth *auth;         /* NULL: no authentication or authorization */
+    const struct hedge_plan *hedge;       /* NULL: none */
+    const struct cors_plan *cors;         /* NULL: none */
+    const struct compress_plan *compress; /* NULL: none */
+    const struct rate_limit_plan *rate_limits;
+    const struct in_flight_plan *in_flight;
+    struct retry_plan retry;
+};
+
 /* How to handle a request: the route's action and its effective policy. */
 struct plan {
-    struct slice route;        /* name */
-    uint64_t revision;         /* of the runtime config */
+    struct slice route; /* name */
+    /* Identifies `route` in the workers' caches. Not 0, and never used for another name. */
+    uint64_t serial;
+    const struct plan_policy
+        *policy;               /* NULL only in a fixed response of a filter or fallback */
     struct slice path_pattern; /* for traces: "/api/..." */
     const struct filter_chain *filters;
     enum plan_action action;
@@ -207,39 +238,10 @@ struct plan {
     const struct plan_fallback *fallback;       /* NULL: none */
     const struct service_handle *mirror;        /* NULL: none */
     uint32_t mirror_share;                      /* of requests, in 1/10,000 */
-    /* policy */
-    uint32_t timeout_ms; /* whole request; 0: none */
-    uint32_t idle_ms;
-    struct progress_plan progress;
-    uint64_t body_bytes;    /* 0: unlimited */
-    uint8_t tier;           /* of importance, see policy.h */
-    uint8_t secret_headers; /* enum secret_headers */
-    struct retry_plan retry;
-    const struct header_change *request_headers, *response_headers;
-    uint32_t request_header_count, response_header_count;
-    const struct addresses_plan *const *addresses; /* allow and deny lists */
-    uint32_t addresses_count;
-    uint64_t route_stat; /* its key for anomaly detection; 0: not monitored */
-    const struct anomaly_plan *anomaly; /* set together with route_stat */
-    const struct ban_plan *bans;        /* when to ban a client for failed requests */
-    uint32_t ban_count;
-    const struct plan_auth *auth;         /* NULL: no authentication or authorization */
-    const struct hedge_plan *hedge;       /* NULL: none */
-    const struct cors_plan *cors;         /* NULL: none */
-    const struct compress_plan *compress; /* NULL: none */
-    const struct rate_limit_plan *rate_limits;
-    uint32_t rate_limit_count;
-    const struct in_flight_plan *in_flight;
-    uint32_t in_flight_count;
-    const struct slice *upgrades; /* tokens that may become a tunnel */
     uint32_t upgrade_count;
-    uint32_t log_sample;   /* in 1/10,000; GW_ABSENT_SHARE: the Cluster's setting */
-    uint32_t trace_sample; /* the same */
-    uint32_t number;       /* dense 0..n-1 within the runtime config: for metrics cells */
+    const struct slice *upgrades;     /* tokens that may become a tunnel */
+    uint64_t route_stat;              /* its key for anomaly detection; 0: not monitored */
     const struct router_route *match; /* NULL: the plan belongs to no Route */
-    /* Those of `addresses` whose `allow` exempts a client from bans. */
-    const struct addresses_plan *const *ban_exemptions;
-    uint32_t ban_exemption_count;
     bool any_upgrade; /* for relayed requests, which the first gateway has checked */
 };
 

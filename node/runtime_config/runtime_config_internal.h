@@ -126,7 +126,7 @@ enum result compile_open(void *context, const struct resource *resource, const c
                          struct error *err);
 bool compile_note(void *context, enum policy_note note, struct slice name);
 enum result compile_auth(struct compile *compile, const struct policy_set *set,
-                         struct plan *plan, struct error *err);
+                         struct plan_policy *plan, struct error *err);
 /* Returns a health state slot. The runtime config holds the reference. */
 enum result compile_slot(struct compile *compile, struct slice key,
                          struct health_slot **ret_slot, struct error *err);
@@ -166,6 +166,8 @@ enum result compile_routes(struct compile *compile, struct error *err);
 /* Copies the hosts of `match` into `route`, in the form that requests have them. */
 enum result compile_hosts(struct compile *compile, const struct route_match *match,
                           struct router_route *route, struct error *err);
+/* Returns a new value for the `serial` of a plan. */
+uint64_t compile_plan_serial(void);
 /* Compiles a route's plan without its policies, which depend on the class of listeners. */
 enum result compile_plan(struct compile *compile, const struct resource *resource,
                          const struct router_route *route, struct plan *ret_plan,

@@ -337,12 +337,13 @@ static void emit_timeouts(struct json_writer *writer, const struct plan *plan,
     json_write_object(writer);
     emit_timeout(writer, "connectTimeout", service->connect_timeout_ms);
     if (is_http) {
-        emit_timeout(writer, "responseHeaderTimeout", plan->progress.header_timeout_ms);
-        emit_timeout(writer, "perTry", plan->retry.per_try_ms);
-        emit_timeout(writer, "timeout", plan->timeout_ms);
-        emit_timeout(writer, "idle", plan->idle_ms);
+        emit_timeout(writer, "responseHeaderTimeout",
+                     plan->policy->progress.header_timeout_ms);
+        emit_timeout(writer, "perTry", plan->policy->retry.per_try_ms);
+        emit_timeout(writer, "timeout", plan->policy->timeout_ms);
+        emit_timeout(writer, "idle", plan->policy->idle_ms);
     }
-    emit_timeout(writer, "tunnelIdle", plan->progress.tunnel_idle_ms);
+    emit_timeout(writer, "tunnelIdle", plan->policy->progress.tunnel_idle_ms);
     json_write_object_end(writer);
 }
 

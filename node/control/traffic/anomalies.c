@@ -197,7 +197,8 @@ static void check_route(struct control *control, const struct plan *plan, uint64
         return;
     route->plan = plan;
     route->crowd = (struct anomaly_crowd){.requests = sample.requests};
-    unsigned count = anomaly_step(&route->watch, &sample, plan->anomaly->warm_up, findings);
+    unsigned count =
+        anomaly_step(&route->watch, &sample, plan->policy->anomaly->warm_up, findings);
     for (unsigned i = 0; i < count; i++)
         report_anomaly(control, plan->route, NULL, &findings[i]);
 }
@@ -210,10 +211,11 @@ static void report_for_ban(struct control *control, const struct plan *plan,
     struct ban_candidate strike = {
         .client = report->client,
         .count = report->sample.requests,
-        .rules = {.after = plan->anomaly->least == 0 ? 1 : plan->anomaly->least,
+        .rules = {.after =
+                      plan->policy->anomaly->least == 0 ? 1 : plan->policy->anomaly->least,
                   .window_ms = EVIDENCE_MS,
-                  .for_ms = plan->anomaly->for_ms,
-                  .is_throttle = plan->anomaly->action == ANOMALY_THROTTLES}};
+                  .for_ms = plan->policy->anomaly->for_ms,
+                  .is_throttle = plan->policy->anomaly->action == ANOMALY_THROTTLES}};
 
     snprintf(strike.why, sizeof strike.why, "anomaly on Route/%.*s",
              SLICE_ARG(plan->route));
@@ -233,7 +235,7 @@ static void count_client(struct control *control, uint32_t place)
         *client = (struct watched_client){.key = report.key};
     if (route == NULL || route->plan == NULL)
         return;
-    const struct anomaly_plan *rules = route->plan->anomaly;
+    const struct anomaly_plan *rules = route->plan->policy->anomaly;
     if (report.sample.requests > route->busiest)
         route->busiest = report.sample.requests;
     client->route = route;
@@ -251,7 +253,7 @@ static void check_client(struct control *control, uint32_t place, uint64_t now_m
 
     if (route == NULL)
         return;
-    const struct anomaly_plan *rules = route->plan->anomaly;
+    const struct anomaly_plan *rules = route->plan->policy->anomaly;
     unsigned count =
         anomaly_client_step(&client->watch, &route->watch, &route->crowd, &report->sample,
                             rules->warm_up, rules->least, findings);
@@ -267,7 +269,7 @@ static void check_client(struct control *control, uint32_t place, uint64_t now_m
 static void end_step(struct control *control, struct watched_route *route, uint64_t now_ms)
 {
     if (route->plan != NULL) {
-        const uint32_t warm_up = route->plan->anomaly->warm_up;
+        const uint32_t warm_up = route->plan->policy->anomaly->warm_up;
         anomaly_note_busiest(&route->watch, route->busiest, warm_up);
         anomaly_state(control)->learnt += route->watch.busiest.steps >= warm_up;
         route->plan = NULL;

@@ -105,9 +105,9 @@ static void gather(struct survey *survey)
     for (uint32_t i = 0;
          i < runtime_config_plan_count(survey->runtime) && !survey->is_truncated; i++) {
         const struct plan *plan = runtime_config_plan_at(survey->runtime, i);
-        for (uint32_t k = 0; k < plan->rate_limit_count; k++)
-            if (is_asked_for(survey, &plan->rate_limits[k], plan->route))
-                add_row(survey, &plan->rate_limits[k], plan->route);
+        for (uint32_t k = 0; k < plan->policy->rate_limit_count; k++)
+            if (is_asked_for(survey, &plan->policy->rate_limits[k], plan->route))
+                add_row(survey, &plan->policy->rate_limits[k], plan->route);
     }
 }
 

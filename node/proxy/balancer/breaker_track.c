@@ -79,8 +79,8 @@ uint32_t breaker_track_find_trial(struct exchange *exchange)
     const struct health_request request = breaker_track_request(exchange);
 
     if (exchange->retries > 0 || exchange->is_raw || exchange->affinity.sticky_id != 0 ||
-        !exchange->held_is_all || exchange->plan->retry.max == 0 ||
-        !exchange->plan->retry.reset || !exchange->is_repeatable)
+        !exchange->held_is_all || exchange->plan->policy->retry.max == 0 ||
+        !exchange->plan->policy->retry.reset || !exchange->is_repeatable)
         return BALANCE_NONE;
     for (uint32_t i = 0; i < target->endpoint_count; i++) {
         const struct target_endpoint *endpoint = &target->endpoints[i];

@@ -34,7 +34,7 @@ bool evidence_is_deadline_short(const struct exchange *exchange, uint64_t began_
     return due_ms != UINT64_MAX &&
            (exchange->has_client_deadline || due_ms == exchange->grpc_due_ms ||
             (!exchange->is_relayed_in &&
-             due_ms < began_ms + exchange->plan->timeout_ms / 2));
+             due_ms < began_ms + exchange->plan->policy->timeout_ms / 2));
 }
 
 /* The upstream knows the deadline (deadline_header.h), and may give up shortly before it.
@@ -123,8 +123,8 @@ static bool is_timeout_evidence(const struct exchange *exchange)
 {
     const uint64_t now_ms = worker_now_ms(exchange->worker);
     const bool is_total = exchange->total_due_ms <= now_ms;
-    const uint64_t limit_ms =
-        is_total ? exchange->plan->timeout_ms : exchange->plan->retry.per_try_ms;
+    const uint64_t limit_ms = is_total ? exchange->plan->policy->timeout_ms
+                                       : exchange->plan->policy->retry.per_try_ms;
 
     if (is_total && evidence_is_deadline_short(exchange, exchange->attempt_ms))
         return false;

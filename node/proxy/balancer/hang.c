@@ -242,7 +242,7 @@ static void count_overdue(struct exchange *exchange, enum scope scope,
 
 static bool may_resend(const struct exchange *exchange)
 {
-    return exchange->plan->retry.resends_hung && exchange->is_repeatable &&
+    return exchange->plan->policy->retry.resends_hung && exchange->is_repeatable &&
            http_method_is_idempotent((enum http_method)exchange->method) &&
            resend_has_whole_body(exchange) && resend_may_go_elsewhere(exchange);
 }

@@ -17,7 +17,7 @@ static inline bool resend_may_go_elsewhere(const struct exchange *exchange)
 static inline bool resend_has_whole_body(const struct exchange *exchange)
 {
     return exchange->body_done && exchange->held_is_all &&
-           exchange->body_buffer.size <= exchange->plan->retry.buffer_bytes &&
+           exchange->body_buffer.size <= exchange->plan->policy->retry.buffer_bytes &&
            exchange->body_buffer.first == exchange->body_buffer.last;
 }
 

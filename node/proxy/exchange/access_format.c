@@ -139,11 +139,11 @@ void access_routed(struct exchange *exchange)
 {
     const struct plan *plan = exchange->plan;
 
-    if (plan == NULL || plan->log_sample == GW_ABSENT_SHARE)
+    if (plan == NULL || plan->policy->log_sample == GW_ABSENT_SHARE)
         return;
     exchange->is_sampled =
-        plan->log_sample >= GW_SHARE_ALL ||
-        rng_below(&exchange->worker->rng, GW_SHARE_ALL) < plan->log_sample;
+        plan->policy->log_sample >= GW_SHARE_ALL ||
+        rng_below(&exchange->worker->rng, GW_SHARE_ALL) < plan->policy->log_sample;
 }
 
 /* Makes the sampling decision, and returns whether the request may be logged. */

@@ -7,8 +7,8 @@
 
 static bool sets_credentials(const struct plan *plan)
 {
-    for (uint32_t i = 0; i < plan->request_header_count; i++)
-        if (connection_auth_is_credentials_header(plan->request_headers[i].name))
+    for (uint32_t i = 0; i < plan->policy->request_header_count; i++)
+        if (connection_auth_is_credentials_header(plan->policy->request_headers[i].name))
             return true;
     return false;
 }

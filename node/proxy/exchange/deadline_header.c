@@ -27,13 +27,13 @@ static void shorten_deadline(struct exchange *exchange, uint64_t ms)
 /* A relayed request has the limits that the first gateway sent (peer_relay_in.c). */
 static void limit_progress(struct exchange *exchange)
 {
-    const struct progress_plan *progress = &exchange->plan->progress;
+    const struct progress_plan *progress = &exchange->plan->policy->progress;
     const bool has_deadline = exchange->grpc_due_ms != UINT64_MAX;
 
     if (exchange->is_relayed_in)
         return;
     exchange->idle_ms =
-        has_deadline && progress->is_idle_default ? 0 : exchange->plan->idle_ms;
+        has_deadline && progress->is_idle_default ? 0 : exchange->plan->policy->idle_ms;
     exchange->header_timeout_ms = has_deadline && progress->is_header_timeout_default
                                       ? 0
                                       : progress->header_timeout_ms;
@@ -44,7 +44,7 @@ void deadline_header_begin(struct exchange *exchange, const struct http_message 
     uint64_t ms;
 
     exchange->total_due_ms =
-        worker_deadline_after(exchange->worker, exchange->plan->timeout_ms);
+        worker_deadline_after(exchange->worker, exchange->plan->policy->timeout_ms);
     exchange->grpc_due_ms = UINT64_MAX;
     if (exchange->is_grpc) {
         if (grpc_timeout(message_value(message, HTTP_HEADER_GRPC_TIMEOUT), &ms)) {
@@ -61,7 +61,7 @@ void deadline_header_begin(struct exchange *exchange, const struct http_message 
 /* When the gateway stops waiting for this attempt; UINT64_MAX: no header is sent. */
 static uint64_t due_of(const struct exchange *exchange)
 {
-    uint32_t per_try_ms = exchange->plan->retry.per_try_ms;
+    uint32_t per_try_ms = exchange->plan->policy->retry.per_try_ms;
     uint64_t try_due_ms = worker_deadline_after(exchange->worker, per_try_ms);
 
     /* A stream may outlast the plan's timeouts, which end with the response head. */

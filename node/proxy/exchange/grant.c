@@ -54,7 +54,7 @@ bool grant_keep_head(struct exchange *exchange, const struct http_message *messa
     const struct plan *plan = exchange->plan;
 
     if (!message->upgrade && !exchange->accepts_events &&
-        (plan->auth == NULL || !matches_on_head(plan)))
+        (plan->policy->auth == NULL || !matches_on_head(plan)))
         return true;
     struct http_message *head = arena_alloc(&exchange->arena, sizeof *head);
     if (head == NULL || grant_of(exchange) == NULL ||

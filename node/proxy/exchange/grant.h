@@ -48,7 +48,7 @@ static inline bool grant_begin(struct exchange *exchange, const struct route_que
     /* It was admitted by an older configuration, perhaps after the scan for the newest. */
     if (exchange->worker_config != exchange->worker->worker_config)
         revocation_request_scan(exchange->worker);
-    return (!may_last && exchange->plan->auth == NULL) ||
+    return (!may_last && exchange->plan->policy->auth == NULL) ||
            grant_keep_target(exchange, query);
 }
 

@@ -30,12 +30,12 @@ static unsigned compare_checked(const struct plan *plan, struct slice name)
 {
     unsigned found = 0;
 
-    if (plan->auth != NULL && plan->auth->auth != NULL)
-        found = compare_auth(plan->auth->auth, name);
-    for (uint32_t i = 0; i < plan->rate_limit_count; i++)
-        found |= compare(name, plan->rate_limits[i].header);
-    for (uint32_t i = 0; i < plan->in_flight_count; i++)
-        found |= compare(name, plan->in_flight[i].who.header);
+    if (plan->policy->auth != NULL && plan->policy->auth->auth != NULL)
+        found = compare_auth(plan->policy->auth->auth, name);
+    for (uint32_t i = 0; i < plan->policy->rate_limit_count; i++)
+        found |= compare(name, plan->policy->rate_limits[i].header);
+    for (uint32_t i = 0; i < plan->policy->in_flight_count; i++)
+        found |= compare(name, plan->policy->in_flight[i].who.header);
     return found;
 }
 
@@ -67,9 +67,9 @@ bool header_alias_is_dropped(const struct exchange *exchange, struct slice name)
     const struct plan *plan = exchange->plan;
 
     /* An identity header that is still there was added by authentication. */
-    for (uint32_t i = 0; i < plan->request_header_count; i++)
-        if (!plan->request_headers[i].add &&
-            compare(name, plan->request_headers[i].name) == ALIAS)
+    for (uint32_t i = 0; i < plan->policy->request_header_count; i++)
+        if (!plan->policy->request_headers[i].add &&
+            compare(name, plan->policy->request_headers[i].name) == ALIAS)
             return !identity_headers_is_ours(exchange, name);
     /* A spelling that the route itself reads has been checked. */
     return (compare_checked(plan, name) | compare_conditions(exchange, name)) == ALIAS &&

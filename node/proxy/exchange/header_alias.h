@@ -13,9 +13,9 @@ static inline bool header_alias_matters(const struct exchange *exchange)
 {
     const struct plan *plan = exchange->plan;
 
-    return plan->auth != NULL ||
-           (plan->request_header_count | plan->rate_limit_count | plan->in_flight_count |
-            exchange->match.aliased_count) != 0;
+    return plan->policy->auth != NULL ||
+           (plan->policy->request_header_count | plan->policy->rate_limit_count |
+            plan->policy->in_flight_count | exchange->match.aliased_count) != 0;
 }
 
 /* Whether `name`, which is not a header that the gateway knows by id, is an alias of one

@@ -248,8 +248,9 @@ static bool is_changed(const struct header_change *changes, uint32_t count,
  * it. */
 static bool is_ours(const struct plan *plan, struct slice name)
 {
-    return plan->request_header_count == 0 ||
-           !is_changed(plan->request_headers, plan->request_header_count, name);
+    return plan->policy->request_header_count == 0 ||
+           !is_changed(plan->policy->request_headers, plan->policy->request_header_count,
+                       name);
 }
 
 static void write_ours(struct h1_write *out, const struct plan *plan, struct slice name,
@@ -374,8 +375,9 @@ void header_rewrite_request(struct h1_write *out, const struct exchange *exchang
         const struct http_header *header = &message->headers[i];
         if (!goes_upstream(header, is_trusted, exchange))
             continue;
-        if (plan->request_header_count > 0 &&
-            is_changed(plan->request_headers, plan->request_header_count, header->name))
+        if (plan->policy->request_header_count > 0 &&
+            is_changed(plan->policy->request_headers, plan->policy->request_header_count,
+                       header->name))
             continue;
         h1_write_header(out, header->name, header->value);
     }
@@ -402,8 +404,8 @@ void header_rewrite_request(struct h1_write *out, const struct exchange *exchang
     write_ours(out, plan, SLICE("x-request-id"), exchange->request_id);
     if (exchange->trace != NULL)
         write_trace(out, plan, exchange->trace);
-    for (uint32_t i = 0; i < plan->request_header_count; i++) {
-        const struct header_change *change = &plan->request_headers[i];
+    for (uint32_t i = 0; i < plan->policy->request_header_count; i++) {
+        const struct header_change *change = &plan->policy->request_headers[i];
         if (change->value != NULL)
             h1_write_header_checked(out, change->name,
                                     template_expand(change->value, vars, arena));
@@ -450,8 +452,8 @@ bool header_rewrite_is_changed(const struct exchange *exchange, struct slice nam
 {
     if (!is_request)
         return response_is_changed(exchange, name);
-    return is_changed(exchange->plan->request_headers, exchange->plan->request_header_count,
-                      name);
+    return is_changed(exchange->plan->policy->request_headers,
+                      exchange->plan->policy->request_header_count, name);
 }
 
 /* Whether a response header is forwarded. `Trailer` is forwarded only if trailers are. */

@@ -315,8 +315,8 @@ void tracing_begin(struct exchange *exchange, const struct http_message *message
 void tracing_routed(struct exchange *exchange, const struct http_message *message)
 {
     if (exchange->trace != NULL && exchange->plan != NULL &&
-        exchange->plan->trace_sample != GW_ABSENT_SHARE)
-        decide_sampling(exchange, message, exchange->plan->trace_sample);
+        exchange->plan->policy->trace_sample != GW_ABSENT_SHARE)
+        decide_sampling(exchange, message, exchange->plan->policy->trace_sample);
 }
 
 void tracing_end(struct exchange *exchange)

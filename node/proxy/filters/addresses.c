@@ -4,14 +4,14 @@
 
 static bool is_used(const struct plan *plan)
 {
-    return plan->addresses_count > 0;
+    return plan->policy->addresses_count > 0;
 }
 
 static enum filter_result check(struct filter_ctx *ctx, struct slice client_ip,
                                 struct slice *ret_section)
 {
-    const struct addresses_plan *denies =
-        addresses_find_denying(ctx->plan->addresses, ctx->plan->addresses_count, client_ip);
+    const struct addresses_plan *denies = addresses_find_denying(
+        ctx->plan->policy->addresses, ctx->plan->policy->addresses_count, client_ip);
 
     if (denies == NULL)
         return FILTER_CONTINUE;
@@ -28,8 +28,8 @@ static enum filter_result explain(struct filter_ctx *ctx)
 {
     if (ctx->dry_run->client_ip.size > 0)
         return check(ctx, ctx->dry_run->client_ip, &ctx->dry_run->by);
-    for (uint32_t i = 0; i < ctx->plan->addresses_count; i++)
-        dry_run_result_add_condition(ctx->dry_run, ctx->plan->addresses[i]->name,
+    for (uint32_t i = 0; i < ctx->plan->policy->addresses_count; i++)
+        dry_run_result_add_condition(ctx->dry_run, ctx->plan->policy->addresses[i]->name,
                                      "allows the client's address (--from)");
     return FILTER_CONTINUE;
 }

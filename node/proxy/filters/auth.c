@@ -237,7 +237,7 @@ static enum reason authorize(struct exchange *exchange, const struct route_query
                              const struct principal *principal,
                              const struct template_vars *vars)
 {
-    const struct plan_auth *auth = exchange->plan->auth;
+    const struct plan_auth *auth = exchange->plan->policy->auth;
     const struct authorize_request request = {.method = query->message->method_name,
                                               .path = query->path,
                                               .client_ip = vars->client_ip,
@@ -272,7 +272,7 @@ static enum filter_result on_request(struct filter_ctx *ctx)
     struct auth_request *request = ctx->state;
     struct route_query *query = ctx->query;
     struct template_vars *vars = ctx->vars;
-    const struct plan_auth *auth = exchange->plan->auth;
+    const struct plan_auth *auth = exchange->plan->policy->auth;
     struct auth_ctx auth_ctx = {.exchange = exchange,
                                 .arena = &exchange->arena,
                                 .client_cert = exchange->downstream->peer->client_cert,
@@ -391,7 +391,7 @@ static enum reason predict(const struct plan_auth *auth, struct dry_run_result *
 
 static enum filter_result explain(struct filter_ctx *ctx)
 {
-    return filter_result_of(ctx, predict(ctx->plan->auth, ctx->dry_run));
+    return filter_result_of(ctx, predict(ctx->plan->policy->auth, ctx->dry_run));
 }
 
 /* ---- the filter ---- */
@@ -421,7 +421,7 @@ static void on_release(struct filter_ctx *ctx)
 
 static bool is_used(const struct plan *plan)
 {
-    return plan->auth != NULL;
+    return plan->policy->auth != NULL;
 }
 
 static void worker_deinit(struct worker *worker, void *state)

@@ -19,7 +19,8 @@ static bool is_banned(struct exchange *exchange, struct slice client_ip)
 {
     const struct worker *worker = exchange->worker;
     const struct plan *plan = exchange->plan;
-    const bool counts = plan != NULL && (plan->ban_count > 0 || plan->route_stat != 0);
+    const bool counts =
+        plan != NULL && (plan->policy->ban_count > 0 || plan->route_stat != 0);
 
     if (worker->banned == NULL && !counts)
         return false;
@@ -30,8 +31,8 @@ static bool is_banned(struct exchange *exchange, struct slice client_ip)
                                  exchange->client_ip, exchange->is_client_ip6);
     if (!is_out && !counts)
         return false;
-    if (plan != NULL &&
-        addresses_allow(plan->ban_exemptions, plan->ban_exemption_count, client_ip))
+    if (plan != NULL && addresses_allow(plan->policy->ban_exemptions,
+                                        plan->policy->ban_exemption_count, client_ip))
         return false;
     exchange->is_watched =
         counts && !(is_peer && header_rewrite_is_trusted(exchange->downstream));
@@ -41,7 +42,7 @@ static bool is_banned(struct exchange *exchange, struct slice client_ip)
 static enum filter_result throttle(struct filter_ctx *ctx)
 {
     struct exchange *exchange = ctx->exchange;
-    const struct anomaly_plan *anomaly = exchange->plan->anomaly;
+    const struct anomaly_plan *anomaly = exchange->plan->policy->anomaly;
     const struct ban_set *banned = exchange->worker->banned;
 
     if (!exchange->is_watched || banned == NULL ||
@@ -98,7 +99,8 @@ bool ban_covers_request(const struct exchange *exchange, const struct plan *plan
         return false;
     breaker_track_address(exchange, client_ip, ip, &is_ip6);
     return is_among(worker->banned, worker->worker_config->runtime, ip, is_ip6) &&
-           !addresses_allow(plan->ban_exemptions, plan->ban_exemption_count, client_ip);
+           !addresses_allow(plan->policy->ban_exemptions, plan->policy->ban_exemption_count,
+                            client_ip);
 }
 
 /* Whether the request failed because of the gateway or of something that it depends on.
@@ -119,12 +121,12 @@ static void count_status(struct filter_ctx *ctx)
     if (!exchange->is_watched || exchange->reason == REASON_BANNED ||
         is_blameless(exchange))
         return;
-    for (uint32_t i = 0; i < plan->ban_count; i++)
-        if (ban_plan_has(&plan->bans[i], exchange->status) &&
+    for (uint32_t i = 0; i < plan->policy->ban_count; i++)
+        if (ban_plan_has(&plan->policy->bans[i], exchange->status) &&
             !cidr_set_has(
                 runtime_config_settings(exchange->worker_config->runtime)->never_ban,
                 exchange->client_ip, exchange->is_client_ip6))
-            failure_table_add(&worker->shared_counters->failures, &plan->bans[i],
+            failure_table_add(&worker->shared_counters->failures, &plan->policy->bans[i],
                               exchange->client_ip, exchange->is_client_ip6,
                               worker_now_ms(worker));
 }
@@ -145,20 +147,21 @@ static enum filter_result explain(struct filter_ctx *ctx)
 
     if (dry_run->banned == NULL || !cidr_set_has_text(dry_run->banned->set, ip) ||
         cidr_set_has_text(runtime_config_settings(dry_run->runtime)->never_ban, ip) ||
-        (plan != NULL &&
-         addresses_allow(plan->ban_exemptions, plan->ban_exemption_count, ip)))
+        (plan != NULL && addresses_allow(plan->policy->ban_exemptions,
+                                         plan->policy->ban_exemption_count, ip)))
         return FILTER_CONTINUE;
     return filter_reject(ctx, REASON_BANNED);
 }
 
 static bool throttles(const struct plan *plan)
 {
-    return plan->anomaly != NULL && plan->anomaly->action == ANOMALY_THROTTLES;
+    return plan->policy->anomaly != NULL &&
+           plan->policy->anomaly->action == ANOMALY_THROTTLES;
 }
 
 static bool has_bans(const struct plan *plan)
 {
-    return plan->ban_count > 0;
+    return plan->policy->ban_count > 0;
 }
 
 /* A ban applies on every route, also on those without a `ban` section. */

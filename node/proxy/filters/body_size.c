@@ -13,8 +13,9 @@ static enum filter_result on_request(struct filter_ctx *ctx)
 static enum filter_result explain(struct filter_ctx *ctx)
 {
     const struct route_query *query = ctx->dry_run->query;
-    const uint64_t limit = ctx->plan->body_bytes != GW_ABSENT ? ctx->plan->body_bytes
-                                                              : query->listener->body_bytes;
+    const uint64_t limit = ctx->plan->policy->body_bytes != GW_ABSENT
+                               ? ctx->plan->policy->body_bytes
+                               : query->listener->body_bytes;
     uint64_t length;
 
     /* For proxied gRPC, the limit may apply to each message instead. */

@@ -125,7 +125,7 @@ static bool on_response(struct filter_ctx *ctx, const struct http_message *respo
 {
     struct exchange *exchange = ctx->exchange;
     struct compression *compression = ctx->state;
-    const struct compress_plan *compress = ctx->plan->compress;
+    const struct compress_plan *compress = ctx->plan->policy->compress;
 
     if (!compress_has_type(compress, message_value(response, HTTP_HEADER_CONTENT_TYPE)))
         return false;
@@ -264,7 +264,7 @@ static uint32_t count_headers(struct filter_ctx *ctx)
 
 static bool is_used(const struct plan *plan)
 {
-    return plan->compress != NULL;
+    return plan->policy->compress != NULL;
 }
 
 static void worker_init(struct worker *worker, void *state)

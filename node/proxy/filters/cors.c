@@ -32,7 +32,7 @@ static struct slice echo(struct exchange *exchange, const struct http_message *m
  * Authorization (Fetch §3.2.4, §4.8). So the response names what the request asks for. */
 static void allow_preflight(struct exchange *exchange, const struct http_message *message)
 {
-    const struct cors_plan *cors = exchange->plan->cors;
+    const struct cors_plan *cors = exchange->plan->policy->cors;
 
     change(exchange, SLICE("access-control-allow-methods"),
            cors->any_method ? echo(exchange, message, REQUEST_METHOD) : cors->methods);
@@ -45,7 +45,7 @@ static bool add_headers(struct filter_ctx *ctx)
 {
     struct exchange *exchange = ctx->exchange;
     const struct http_message *message = ctx->query->message;
-    const struct cors_plan *cors = ctx->plan->cors;
+    const struct cors_plan *cors = ctx->plan->policy->cors;
     const bool is_preflight = ctx->is_preflight;
     const struct slice none = {NULL, 0};
     struct slice origin = cors_allowed(cors, message_value(message, HTTP_HEADER_ORIGIN));
@@ -85,7 +85,7 @@ static void write_exposed(struct filter_ctx *ctx, struct h1_write *out,
                           const struct http_message *response)
 {
     const struct exchange *exchange = ctx->exchange;
-    const struct cors_plan *cors = exchange->plan->cors;
+    const struct cors_plan *cors = exchange->plan->policy->cors;
 
     if (!cors->exposes_all || !cors->credentials || !is_origin_allowed(exchange))
         return;
@@ -116,7 +116,7 @@ static enum filter_result respond_to_preflight(struct filter_ctx *ctx)
 
 static bool is_used(const struct plan *plan)
 {
-    return plan->cors != NULL;
+    return plan->policy->cors != NULL;
 }
 
 /* Before authentication, because a browser sends a preflight without credentials. */

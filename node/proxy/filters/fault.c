@@ -100,7 +100,7 @@ static enum filter_result on_request(struct filter_ctx *ctx)
 static uint64_t predict_timeout_ms(const struct filter_ctx *ctx)
 {
     const struct http_message *message = ctx->dry_run->query->message;
-    const uint64_t route_ms = ctx->plan->timeout_ms;
+    const uint64_t route_ms = ctx->plan->policy->timeout_ms;
     uint64_t client_ms;
 
     if (ctx->is_tcp)

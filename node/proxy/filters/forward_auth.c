@@ -334,7 +334,7 @@ static bool prepare(struct forward_auth *forward_auth, const struct target_servi
         .type = &forward_auth_type,
         .worker = exchange->worker,
         .service = &exchange->worker_config->services[target->number],
-        .retry = &exchange->plan->retry,
+        .retry = &exchange->plan->policy->retry,
         .connection_request = {.peer = exchange->downstream->peer,
                                .client = exchange->forwarded_client,
                                .has_connection_auth =

@@ -84,7 +84,7 @@ struct slice grant_current_route(const struct exchange *exchange)
 
 static const struct auth_plan *auth_of(const struct plan *plan)
 {
-    return plan == NULL || plan->auth == NULL ? NULL : plan->auth->auth;
+    return plan == NULL || plan->policy->auth == NULL ? NULL : plan->policy->auth->auth;
 }
 
 /* ---- credentials ---- */
@@ -287,8 +287,8 @@ static enum revocation_cause check_credentials(struct recheck *recheck)
 
 static bool is_denied(const struct plan *plan, struct slice client_ip)
 {
-    for (uint32_t i = 0; plan != NULL && i < plan->addresses_count; i++) {
-        struct addresses_plan readable = *plan->addresses[i];
+    for (uint32_t i = 0; plan != NULL && i < plan->policy->addresses_count; i++) {
+        struct addresses_plan readable = *plan->policy->addresses[i];
         const struct addresses_plan *section = &readable;
         readable.denies_all = false;
         if (addresses_find_denying(&section, 1, client_ip) != NULL)
@@ -311,7 +311,8 @@ static bool has_new_method(const struct auth_plan *was, const struct auth_plan *
 static bool is_forbidden(const struct recheck *recheck)
 {
     const struct exchange *exchange = recheck->exchange;
-    const struct plan_auth *auth = recheck->plan == NULL ? NULL : recheck->plan->auth;
+    const struct plan_auth *auth =
+        recheck->plan == NULL ? NULL : recheck->plan->policy->auth;
     const struct authorize_request request = {
         .method = exchange->grant->method,
         .path = exchange->grant->path,

@@ -23,12 +23,12 @@ static enum filter_result on_request(struct filter_ctx *ctx)
 
     leave(state); /* the stage runs again after a pause */
     if (state->slots == NULL)
-        state->slots = arena_alloc(&exchange->arena,
-                                   plan->in_flight_count * sizeof(in_flight_table_place *));
+        state->slots = arena_alloc(&exchange->arena, plan->policy->in_flight_count *
+                                                         sizeof(in_flight_table_place *));
     if (state->slots == NULL)
         return FILTER_CONTINUE; /* a lack of memory must not reject every client */
-    for (uint32_t i = 0; i < plan->in_flight_count; i++) {
-        const struct in_flight_plan *limit = &plan->in_flight[i];
+    for (uint32_t i = 0; i < plan->policy->in_flight_count; i++) {
+        const struct in_flight_plan *limit = &plan->policy->in_flight[i];
         if (!in_flight_table_enter(&exchange->worker->shared_counters->in_flight,
                                    rate_limit_request_key(&limit->who, exchange, ctx->vars),
                                    limit->most, &state->slots[i])) {
@@ -47,7 +47,7 @@ static void on_release(struct filter_ctx *ctx)
 
 static bool is_used(const struct plan *plan)
 {
-    return plan->in_flight_count > 0;
+    return plan->policy->in_flight_count > 0;
 }
 
 const struct filter_type in_flight_filter = {

@@ -147,7 +147,7 @@ static void on_forward(struct filter_ctx *ctx)
     }
     mirror->worker_config = worker_config_pin(exchange->worker_config);
     mirror->subrequest.service = service;
-    mirror->subrequest.retry = &plan->retry;
+    mirror->subrequest.retry = &plan->policy->retry;
     mirror->subrequest.method = exchange->method;
     mirror->subrequest.is_repeatable = exchange->is_repeatable;
     mirror->subrequest.connection_request = (struct connection_request){
@@ -160,9 +160,10 @@ static void on_forward(struct filter_ctx *ctx)
     if (service->target->proxy_protocol_version != 0)
         proxy_protocol_copy_peer(exchange->downstream->peer, &mirror->peer);
     mirror->is_chunked = exchange->upstream_framing == HTTP_FRAMING_CHUNKED;
-    mirror->limit_ms = plan->timeout_ms == 0 || plan->timeout_ms > MIRROR_MAX_MS
-                           ? MIRROR_MAX_MS
-                           : plan->timeout_ms;
+    mirror->limit_ms =
+        plan->policy->timeout_ms == 0 || plan->policy->timeout_ms > MIRROR_MAX_MS
+            ? MIRROR_MAX_MS
+            : plan->policy->timeout_ms;
     state->unsent = mirror;
     if (!block_append(&worker->blocks, &mirror->bytes, exchange->head)) {
         count_dropped(worker, service);

@@ -301,7 +301,8 @@ static enum filter_result admit(struct filter_ctx *ctx)
     const struct plan *plan = exchange->plan;
     const struct calendar_quota *quota =
         exchange->own_rate == NULL ? NULL : exchange->own_rate->quota;
-    const uint32_t count = plan->rate_limit_count + (quota == NULL ? 0 : CALENDAR_PERIODS);
+    const uint32_t count =
+        plan->policy->rate_limit_count + (quota == NULL ? 0 : CALENDAR_PERIODS);
     struct limit_check
         few[CHECKS_ON_STACK]; /* a request that waits comes here many times */
 
@@ -313,11 +314,12 @@ static enum filter_result admit(struct filter_ctx *ctx)
         .checks = count <= CHECKS_ON_STACK
                       ? few
                       : arena_alloc(&exchange->arena, count * sizeof *few),
-        .count = plan->rate_limit_count};
+        .count = plan->policy->rate_limit_count};
     if (decision.checks == NULL)
         return filter_reject(ctx, REASON_OVERLOADED);
-    for (uint32_t i = 0; i < plan->rate_limit_count; i++)
-        prepare_limit(exchange, ctx->vars, &plan->rate_limits[i], &decision.checks[i]);
+    for (uint32_t i = 0; i < plan->policy->rate_limit_count; i++)
+        prepare_limit(exchange, ctx->vars, &plan->policy->rate_limits[i],
+                      &decision.checks[i]);
     if (quota != NULL)
         prepare_quota(quota, &decision);
     decide(exchange, &decision);
@@ -379,7 +381,8 @@ static void on_release(struct filter_ctx *ctx)
 /* An authenticated Consumer may have a quota on any route. */
 static bool is_used(const struct plan *plan)
 {
-    return plan->rate_limit_count > 0 || (plan->auth != NULL && plan->auth->auth != NULL);
+    return plan->policy->rate_limit_count > 0 ||
+           (plan->policy->auth != NULL && plan->policy->auth->auth != NULL);
 }
 
 static void worker_init(struct worker *worker, void *state)

@@ -3,7 +3,7 @@
 
 static bool is_used(const struct plan *plan)
 {
-    return plan->secret_headers != SECRET_HEADERS_NONE;
+    return plan->policy->secret_headers != SECRET_HEADERS_NONE;
 }
 
 /* An upstream answers TRACE, and IIS also TRACK, with a copy of the request's headers
@@ -15,7 +15,7 @@ static enum filter_result check(struct filter_ctx *ctx, struct slice method)
         ctx->allowed_methods = ~(1u << HTTP_METHOD_CONNECT | 1u << HTTP_METHOD_TRACE);
         return filter_reject(ctx, REASON_METHOD_NOT_ALLOWED);
     }
-    return ctx->plan->secret_headers == SECRET_HEADERS_READY
+    return ctx->plan->policy->secret_headers == SECRET_HEADERS_READY
                ? FILTER_CONTINUE
                : filter_reject(ctx, REASON_SECRET_UNAVAILABLE);
 }

@@ -6,7 +6,7 @@
 
 static bool authenticates(const struct plan *plan)
 {
-    const struct plan_auth *auth = plan->auth;
+    const struct plan_auth *auth = plan->policy->auth;
 
     return auth != NULL && auth->auth != NULL;
 }

@@ -142,7 +142,7 @@ void attempt_gather(struct exchange *exchange, struct send_vec *send_vec)
 /* When the per-try timeout of the current attempt expires; UINT64_MAX: never. */
 static uint64_t per_try_due_ms(const struct exchange *exchange)
 {
-    const uint32_t per_try_ms = exchange->plan->retry.per_try_ms;
+    const uint32_t per_try_ms = exchange->plan->policy->retry.per_try_ms;
 
     return per_try_ms == 0
                ? UINT64_MAX
@@ -181,7 +181,7 @@ static void await_connection(struct exchange *exchange)
     const struct target_service *target = exchange->service->target;
     exchange->phase = PHASE_CONNECT;
     uint32_t limit_ms = target->connect_timeout_ms;
-    uint32_t per_try_ms = exchange->plan->retry.per_try_ms;
+    uint32_t per_try_ms = exchange->plan->policy->retry.per_try_ms;
     if (per_try_ms > 0 && (limit_ms == 0 || per_try_ms < limit_ms))
         limit_ms = per_try_ms;
     exchange->try_due_ms = exchange->connect_due_ms =

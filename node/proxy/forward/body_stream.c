@@ -157,7 +157,7 @@ void body_stream_sent(struct exchange *exchange)
 {
     if (exchange->body_buffer.next == NULL && exchange->body_buffer.size > 0 &&
         (!exchange->keep_held ||
-         exchange->body_buffer.size > exchange->plan->retry.buffer_bytes))
+         exchange->body_buffer.size > exchange->plan->policy->retry.buffer_bytes))
         drop_held(exchange);
 }
 
@@ -166,7 +166,7 @@ void body_stream_sent(struct exchange *exchange)
 static void keep_copy(struct exchange *exchange, const struct send_vec *send_vec)
 {
     size_t size = exchange->body_buffer.size + send_vec->bytes;
-    if (!exchange->keep_held || size > exchange->plan->retry.buffer_bytes ||
+    if (!exchange->keep_held || size > exchange->plan->policy->retry.buffer_bytes ||
         (size > BODY_BUFFER_RUN_BYTES && memory_limit_is_spent(exchange->worker))) {
         drop_held(exchange);
         return;

@@ -48,16 +48,16 @@ static bool expand_changes(struct filter_ctx *ctx)
     const struct template_vars *vars = ctx->vars;
     const struct plan *plan = exchange->plan;
     const bool has_filters = filter_chain_has(exchange, FILTER_HOOKS_HEADERS);
-    const uint32_t most =
-        plan->response_header_count + (has_filters ? filter_chain_count_headers(ctx) : 0);
+    const uint32_t most = plan->policy->response_header_count +
+                          (has_filters ? filter_chain_count_headers(ctx) : 0);
 
     if (most == 0)
         return true;
     exchange->changes = arena_alloc(&exchange->arena, most * sizeof *exchange->changes);
     if (exchange->changes == NULL)
         return false;
-    for (uint32_t i = 0; i < plan->response_header_count; i++) {
-        const struct header_change *from = &plan->response_headers[i];
+    for (uint32_t i = 0; i < plan->policy->response_header_count; i++) {
+        const struct header_change *from = &plan->policy->response_headers[i];
         struct exchange_change *to = &exchange->changes[i];
         *to = (struct exchange_change){.name = from->name, .add = from->add};
         if (from->value == NULL)
@@ -70,7 +70,7 @@ static bool expand_changes(struct filter_ctx *ctx)
         if (to->value.data == NULL)
             to->value = SLICE("");
     }
-    exchange->change_count = plan->response_header_count;
+    exchange->change_count = plan->policy->response_header_count;
     return !has_filters || filter_chain_add_headers(ctx);
 }
 
@@ -93,9 +93,10 @@ static bool begin_body(struct exchange *exchange, const struct http_message *mes
     }
     if (message->framing == HTTP_FRAMING_LENGTH && message->content_length == 0)
         exchange->body_done = true;
-    exchange->body_limit = exchange->plan != NULL && exchange->plan->body_bytes != GW_ABSENT
-                               ? exchange->plan->body_bytes
-                               : config->body_bytes;
+    exchange->body_limit =
+        exchange->plan != NULL && exchange->plan->policy->body_bytes != GW_ABSENT
+            ? exchange->plan->policy->body_bytes
+            : config->body_bytes;
     /* For gRPC it depends on the service, which is chosen later. */
     const bool fits = (exchange->is_grpc && exchange->plan != NULL &&
                        exchange->plan->action == PLAN_PROXY) ||
@@ -265,7 +266,7 @@ static void proxy(struct filter_ctx *ctx, struct slice *rest)
     breaker_track_read_request(exchange, message);
     retry_read_request(exchange, message);
     exchange->is_repeatable = retry_plan_has_method(
-        &plan->retry, (enum http_method)exchange->method, message->method_name);
+        &plan->policy->retry, (enum http_method)exchange->method, message->method_name);
     /* HTTP/2 may report that a request was not processed; then any method is retried. */
     exchange->keep_held = target->protocol != SERVICE_HTTP_1_1 ||
                           http_method_is_idempotent((enum http_method)exchange->method) ||
@@ -404,9 +405,9 @@ void exchange_begin_raw(struct downstream *downstream, const struct plan *plan,
     exchange->is_raw = true;
     exchange->held_is_all = true; /* nothing is sent before there is a connection */
     exchange->plan = plan;
-    exchange->tier = plan->tier;
+    exchange->tier = plan->policy->tier;
     exchange->route = worker_config_route(exchange->worker_config, plan);
-    exchange->idle_ms = plan->idle_ms;
+    exchange->idle_ms = plan->policy->idle_ms;
     downstream->is_blocked = true;
     access_begin_raw(exchange, protocol, server_name);
     access_routed(exchange);
@@ -614,7 +615,7 @@ void exchange_begin(struct downstream *downstream, const struct http_message *me
         return;
     }
     exchange->plan = plan;
-    exchange->tier = plan == NULL ? 0 : plan->tier;
+    exchange->tier = plan == NULL ? 0 : plan->policy->tier;
     exchange->route = worker_config_route(exchange->worker_config, exchange->plan);
     access_routed(exchange);
     tracing_routed(exchange, message);

@@ -90,7 +90,7 @@ void hedge_free_all(struct worker *worker)
 static void take_over(struct hedge *hedge)
 {
     struct exchange *exchange = hedge->exchange;
-    uint32_t per_try_ms = exchange->plan->retry.per_try_ms;
+    uint32_t per_try_ms = exchange->plan->policy->retry.per_try_ms;
 
     exchange->endpoint = hedge->endpoint;
     list_append(&hedge->endpoint->exchanges, &exchange->at_endpoint);
@@ -255,7 +255,7 @@ static const struct upstream_events hedge_events = {.connected = on_connected,
 
 void hedge_arm(struct exchange *exchange)
 {
-    const struct hedge_plan *plan = exchange->plan->hedge;
+    const struct hedge_plan *plan = exchange->plan->policy->hedge;
 
     if (plan == NULL || exchange->hedge_count > 0 || !exchange->is_repeatable ||
         !resend_may_go_elsewhere(exchange))
@@ -359,9 +359,9 @@ void hedge_start(struct exchange *exchange)
     }
     if (exchange->tried_count < BALANCE_TRIED_MAX)
         exchange->tried[exchange->tried_count++] = index;
-    if (exchange->hedge_count < exchange->plan->hedge->max)
+    if (exchange->hedge_count < exchange->plan->policy->hedge->max)
         exchange->hedge_due_ms =
-            worker_now_ms(exchange->worker) + exchange->plan->hedge->after_ms;
+            worker_now_ms(exchange->worker) + exchange->plan->policy->hedge->after_ms;
     begin(exchange, index, at_us, false);
 }
 

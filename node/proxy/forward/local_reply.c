@@ -169,7 +169,8 @@ static void local_reply_grpc(struct exchange *exchange, const struct reason_text
 
 static void write_challenge(struct h1_write *out, const struct exchange *exchange)
 {
-    const struct plan_auth *auth = exchange->plan == NULL ? NULL : exchange->plan->auth;
+    const struct plan_auth *auth =
+        exchange->plan == NULL ? NULL : exchange->plan->policy->auth;
 
     if (auth != NULL && auth->auth != NULL && auth->auth->challenge.size > 0)
         h1_write_header(out, SLICE("www-authenticate"), auth->auth->challenge);

@@ -42,7 +42,7 @@ static bool add_relay_headers(struct exchange *exchange)
     struct slice name = exchange->service->target->name;
     h1_write_bytes(&out, name.data, name.size);
     const uint32_t idle_ms = exchange->upgrade.size > 0
-                                 ? exchange->plan->progress.tunnel_idle_ms
+                                 ? exchange->plan->policy->progress.tunnel_idle_ms
                                  : exchange->idle_ms;
     int size =
         snprintf(terms, sizeof terms, ";%u;%u\r\ngw-relay: %u\r\ngw-relay: %llu;",

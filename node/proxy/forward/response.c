@@ -81,7 +81,7 @@ static bool is_unavailable(const struct exchange *exchange,
                            const struct http_message *message)
 {
     const struct http_header *status;
-    if (!exchange->is_grpc || !exchange->plan->retry.grpc_unavailable)
+    if (!exchange->is_grpc || !exchange->plan->policy->retry.grpc_unavailable)
         return false;
     status = message_find(message, SLICE("grpc-status"), NULL);
     return status != NULL && slice_equal(status->value, SLICE("14"));

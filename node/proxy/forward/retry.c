@@ -65,7 +65,7 @@ bool retry_plan_covers(const struct retry_plan *retry, enum outcome outcome,
 
 bool retry_is_planned(const struct exchange *exchange, enum outcome outcome)
 {
-    const struct retry_plan *retry = &exchange->plan->retry;
+    const struct retry_plan *retry = &exchange->plan->policy->retry;
 
     /* Retries would multiply the load on an upstream whose breaker is open. */
     if (exchange->was_extra_trial && outcome == OUTCOME_ERROR_STATUS)
@@ -79,13 +79,13 @@ bool retry_is_planned(const struct exchange *exchange, enum outcome outcome)
 bool retry_covers_response(const struct exchange *exchange)
 {
     return exchange->is_unavailable ||
-           retry_plan_has_status(&exchange->plan->retry, exchange->status);
+           retry_plan_has_status(&exchange->plan->policy->retry, exchange->status);
 }
 
 /* A backoff that the user has set may be meant to outlast an outage. */
 void retry_read_request(struct exchange *exchange, const struct http_message *message)
 {
-    const struct retry_plan *retry = &exchange->plan->retry;
+    const struct retry_plan *retry = &exchange->plan->policy->retry;
 
     if (retry->is_backoff_set ||
         (retry->status_count == 0 && !retry->status_5xx && !retry->grpc_unavailable))
@@ -149,7 +149,7 @@ static const struct suspicion *last_suspicion(const struct exchange *exchange)
 /* Whether a failed connect moves on without counting against `retry.max`. */
 static bool may_fail_over(const struct exchange *exchange)
 {
-    const struct retry_plan *retry = &exchange->plan->retry;
+    const struct retry_plan *retry = &exchange->plan->policy->retry;
 
     return retry->tries_all_endpoints && retry->connect_failure &&
            exchange->retry.failovers < FAILOVERS_MAX;
@@ -244,7 +244,7 @@ static bool suspects_crash(struct exchange *exchange, enum outcome outcome)
 
 bool retry_later(struct exchange *exchange, enum outcome outcome, uint64_t least_ms)
 {
-    const struct retry_plan *retry = &exchange->plan->retry;
+    const struct retry_plan *retry = &exchange->plan->policy->retry;
     const uint64_t now_ms = worker_now_ms(exchange->worker);
 
     if (exchange->response_started || !exchange->held_is_all || least_ms > WAIT_MAX_MS)
@@ -324,7 +324,7 @@ uint64_t retry_after_ms(const struct exchange *exchange, const struct http_messa
     struct slice value = message_value(message, HTTP_HEADER_RETRY_AFTER);
     uint64_t seconds;
 
-    if (!exchange->plan->retry.retry_after || value.size == 0)
+    if (!exchange->plan->policy->retry.retry_after || value.size == 0)
         return 0;
     return slice_parse_u64(value, &seconds) && seconds <= WAIT_MAX_MS / 1000
                ? seconds * 1000

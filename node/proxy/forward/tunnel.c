@@ -105,7 +105,7 @@ static void forward_eof(struct exchange *exchange)
     /* The long default is for connections that both sides keep open. */
     if ((exchange->upstream_ended || exchange->downstream->is_at_end) &&
         !exchange->is_relayed_in) {
-        exchange->idle_ms = exchange->plan->idle_ms;
+        exchange->idle_ms = exchange->plan->policy->idle_ms;
         exchange_rearm(exchange);
     }
     if (exchange->upstream_ended && is_client_flushed)
@@ -141,7 +141,7 @@ static void leave_budget(struct exchange *exchange)
 /* A tunnel may be silent for long, so TCP keep-alive detects a peer that has vanished. */
 static void set_idle_limits(struct exchange *exchange)
 {
-    const struct progress_plan *progress = &exchange->plan->progress;
+    const struct progress_plan *progress = &exchange->plan->policy->progress;
 
     if (!exchange->is_relayed_in)
         exchange->idle_ms = progress->tunnel_idle_ms;

@@ -7,45 +7,6 @@
 
 #include <stdlib.h>
 
-/* A route's bulkhead. It lives as long as a worker config that has used it. */
-struct route_bulkhead {
-    struct bulkhead_state bulkhead; /* first */
-    struct slice route;             /* owned */
-    unsigned refs;
-};
-
-static struct route_bulkhead *route_bulkhead_ref(struct worker *worker, struct slice route)
-{
-    struct route_bulkhead *bulkhead = table_get(&worker->queues.route_bulkheads, route);
-    if (bulkhead != NULL) {
-        bulkhead->refs++;
-        return bulkhead;
-    }
-    bulkhead = calloc(1, sizeof *bulkhead);
-    char *copy = slice_to_string(route);
-    if (bulkhead != NULL && copy != NULL &&
-        bulkhead_state_init(worker, &bulkhead->bulkhead, 'r', route)) {
-        bulkhead->route = slice_of(copy, route.size);
-        bulkhead->refs = 1;
-        if (table_put(&worker->queues.route_bulkheads, bulkhead->route, bulkhead))
-            return bulkhead;
-        bulkhead_state_deinit(worker, &bulkhead->bulkhead);
-    }
-    free(copy);
-    free(bulkhead);
-    return NULL;
-}
-
-static void route_bulkhead_unref(struct worker *worker, struct route_bulkhead *bulkhead)
-{
-    if (bulkhead == NULL || --bulkhead->refs > 0)
-        return;
-    table_remove(&worker->queues.route_bulkheads, bulkhead->route);
-    bulkhead_state_deinit(worker, &bulkhead->bulkhead);
-    free((void *)(uintptr_t)bulkhead->route.data);
-    free(bulkhead);
-}
-
 static void leave_service(struct worker_config *worker_config,
                           struct worker_config_service *service)
 {
@@ -64,11 +25,7 @@ static void worker_config_free(struct worker_config *worker_config)
         leave_service(worker_config, &worker_config->services[i]);
     leave_service(worker_config, &worker_config->relay);
     free(worker_config->services);
-    for (uint32_t i = 0; worker_config->bulkheads != NULL && i < worker_config->plan_count;
-         i++)
-        route_bulkhead_unref(worker_config->worker, worker_config->bulkheads[i]);
-    free(worker_config->bulkheads);
-    free(worker_config->routes);
+    route_bulkheads_free(worker_config->worker, worker_config->bulkheads);
     runtime_config_unref(worker_config->runtime);
     free(worker_config);
 }
@@ -135,12 +92,9 @@ struct worker_config *worker_config_new(struct worker *worker,
     worker_config->runtime = runtime;
     worker_config->revision = runtime_config_revision(runtime);
     worker_config->pins = 1;
-    worker_config->plan_count = runtime_config_plan_count(runtime);
-    worker_config->routes =
-        calloc(worker_config->plan_count + 1, sizeof(struct route_counts *));
     uint32_t count = runtime_config_service_count(runtime);
     worker_config->services = calloc(count + 1, sizeof *worker_config->services);
-    if (worker_config->routes == NULL || worker_config->services == NULL)
+    if (worker_config->services == NULL)
         goto fail;
     for (uint32_t i = 0; i < count; i++) {
         worker_config->services[i].target = runtime_config_service_at(runtime, i);
@@ -166,29 +120,4 @@ void worker_config_unpin(struct worker_config *worker_config)
     if (worker_config == NULL || --worker_config->pins > 0)
         return;
     worker_config_free(worker_config);
-}
-
-struct bulkhead_state *worker_config_bulkhead(struct worker_config *worker_config,
-                                              const struct plan *plan)
-{
-    if (worker_config->bulkheads == NULL)
-        worker_config->bulkheads =
-            calloc(worker_config->plan_count + 1, sizeof(struct route_bulkhead *));
-    if (worker_config->bulkheads == NULL)
-        return NULL;
-    struct route_bulkhead **bulkhead = &worker_config->bulkheads[plan->number];
-    if (*bulkhead == NULL)
-        *bulkhead = route_bulkhead_ref(worker_config->worker, plan->route);
-    return *bulkhead == NULL ? NULL : &(*bulkhead)->bulkhead;
-}
-
-struct route_counts *worker_config_route(struct worker_config *worker_config,
-                                         const struct plan *plan)
-{
-    if (plan == NULL)
-        return worker_config->worker->counts.unmatched;
-    struct route_counts **route = &worker_config->routes[plan->number];
-    if (*route == NULL)
-        *route = worker_metrics_route(&worker_config->worker->counts, plan->route);
-    return *route;
 }

@@ -7,6 +7,7 @@
 #define GW_NODE_PROXY_UPSTREAM_WORKER_CONFIG_H
 
 #include "node/proxy/upstream/connection_pool.h"
+#include "node/proxy/upstream/route_bulkheads.h"
 #include "node/proxy/worker/worker_internal.h"
 
 struct worker_config_service {
@@ -18,8 +19,6 @@ struct worker_config_service {
         *in_region; /* of target->in_region; shares the rest; owned */
 };
 
-struct route_bulkhead;
-
 struct worker_config {
     struct worker *worker;
     struct runtime_config *runtime; /* shares */
@@ -29,9 +28,7 @@ struct worker_config {
     uint32_t service_count;
     struct worker_config_service
         relay;                         /* of runtime_config_relay; without a target: none */
-    struct route_counts **routes;      /* by plan number; filled at first use */
-    struct route_bulkhead **bulkheads; /* the same; NULL before the first */
-    uint32_t plan_count;
+    struct route_bulkheads *bulkheads; /* owned; NULL before the first use */
 };
 
 /* Takes the reference of `runtime`, even on failure. The result is pinned once. Returns
@@ -59,9 +56,19 @@ worker_config_other(struct worker_config *worker_config, const struct target_ser
 void worker_config_unpin(struct worker_config *worker_config);
 /* The bulkhead of the plan's route; the same over changes of the configuration. NULL: out
  * of memory. */
-struct bulkhead_state *worker_config_bulkhead(struct worker_config *worker_config,
-                                              const struct plan *plan);
-struct route_counts *worker_config_route(struct worker_config *worker_config,
-                                         const struct plan *plan);
+static inline struct bulkhead_state *
+worker_config_bulkhead(struct worker_config *worker_config, const struct plan *plan)
+{
+    return route_bulkheads_get(worker_config->worker, &worker_config->bulkheads, plan);
+}
+
+static inline struct route_counts *worker_config_route(struct worker_config *worker_config,
+                                                       const struct plan *plan)
+{
+    struct worker_metrics *counts = &worker_config->worker->counts;
+
+    return plan == NULL ? counts->unmatched
+                        : worker_metrics_cached_route(counts, plan->serial, &plan->route);
+}
 
 #endif

@@ -43,7 +43,8 @@ bool worker_metrics_init(struct worker_metrics *counts, struct metrics *metrics,
     table_init(&counts->limits);
     counts->other = route_new(SLICE("_other"));
     counts->unmatched = route_new(SLICE("_none"));
-    if (counts->other != NULL && counts->unmatched != NULL)
+    counts->route_slots = calloc(WORKER_METRICS_ROUTE_SLOTS, sizeof *counts->route_slots);
+    if (counts->other != NULL && counts->unmatched != NULL && counts->route_slots != NULL)
         return true;
     worker_metrics_deinit(counts);
     return false;
@@ -56,6 +57,8 @@ void worker_metrics_deinit(struct worker_metrics *counts)
     while ((slot = table_next(&counts->routes, &position)) != NULL)
         route_free(slot->value);
     table_deinit(&counts->routes);
+    free(counts->route_slots);
+    counts->route_slots = NULL;
     position = 0;
     while ((slot = table_next(&counts->limits, &position)) != NULL) {
         free((void *)(uintptr_t)slot->key.data);

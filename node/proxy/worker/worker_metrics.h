@@ -104,11 +104,19 @@ enum relay_count {
     RELAY_COUNT
 };
 
+#define WORKER_METRICS_ROUTE_SLOTS 16384u
+
+struct worker_metrics_route_slot {
+    uint64_t serial; /* of a plan; 0: empty */
+    struct route_counts *counts;
+};
+
 struct worker_metrics {
     struct metrics *metrics; /* borrowed */
     int shard;
     bool endpoint_label;
-    struct table routes; /* name -> struct route_counts */
+    struct table routes;                           /* name -> struct route_counts */
+    struct worker_metrics_route_slot *route_slots; /* owned; a cache of `routes` */
     struct table limits; /* name -> struct limit_counts; keys owned */
     struct metric_cell *limits_evicted;
     struct route_counts *other;     /* above the limit */
@@ -125,6 +133,19 @@ void worker_metrics_deinit(struct worker_metrics *counts);
 /* Never NULL. */
 struct route_counts *worker_metrics_route(struct worker_metrics *counts,
                                           struct slice route);
+/* The same without hashing the name. `serial` is that of the route's plan. */
+static inline struct route_counts *
+worker_metrics_cached_route(struct worker_metrics *counts, uint64_t serial,
+                            const struct slice *route)
+{
+    struct worker_metrics_route_slot *slot =
+        &counts->route_slots[serial % WORKER_METRICS_ROUTE_SLOTS];
+
+    if (slot->serial != serial)
+        *slot = (struct worker_metrics_route_slot){serial,
+                                                   worker_metrics_route(counts, *route)};
+    return slot->counts;
+}
 void worker_metrics_request(struct worker_metrics *counts, struct route_counts *route,
                             enum http_method method, unsigned status, uint64_t duration_us,
                             uint64_t request_bytes, uint64_t response_bytes);

@@ -194,7 +194,7 @@ static bool has_effect(const struct example *example, const struct runtime_confi
     switch (example->rule) {
     case DENY:
     case ALLOW:
-        return authorize_allows(&plan->auth->authorize[0], &call) ==
+        return authorize_allows(&plan->policy->auth->authorize[0], &call) ==
                (example->rule == ALLOW);
     case STRIP:
     case REWRITE:

@@ -180,7 +180,6 @@ static void calls_find_their_plans(void **state)
     const struct plan *plan = plan_of(w, "http", "demo.example", "/hello/x");
 
     assert_text(plan->route, "hello");
-    assert_int_equal(plan->revision, 7);
     assert_int_equal(plan->action, PLAN_PROXY);
     assert_int_equal(plan->split_count, 2);
     assert_int_equal(plan->weight_total, 100);
@@ -208,19 +207,18 @@ static void policies_are_those_of_route_and_listener(void **state)
     const struct plan *http = plan_of(w, "http", "demo.example", "/hello");
     const struct plan *inner = plan_of(w, "inner", "demo.example", "/hello");
 
-    assert_int_equal(http->timeout_ms, 2000);
-    assert_int_equal(http->retry.max, 2);
-    assert_int_equal(http->retry.per_try_ms, 500);
-    assert_true(retry_plan_has_status(&http->retry, 503));
-    assert_int_equal(http->response_header_count, 1);
-    assert_text(http->response_headers[0].name, "x-served-by");
-    assert_int_equal(http->body_bytes, 10 << 20);
-    assert_int_equal(inner->body_bytes, 1024);
-    assert_int_equal(inner->timeout_ms, 2000);
-    assert_int_equal(plan_of(w, "http", "b.example", "/api")->timeout_ms, 0);
-    assert_int_equal(plan_of(w, "inner", "b.example", "/api")->timeout_ms, 1000);
-    assert_true(http->number != inner->number);
-    assert_ptr_equal(runtime_config_plan_at(w->runtime, inner->number), inner);
+    assert_int_equal(http->policy->timeout_ms, 2000);
+    assert_int_equal(http->policy->retry.max, 2);
+    assert_int_equal(http->policy->retry.per_try_ms, 500);
+    assert_true(retry_plan_has_status(&http->policy->retry, 503));
+    assert_int_equal(http->policy->response_header_count, 1);
+    assert_text(http->policy->response_headers[0].name, "x-served-by");
+    assert_int_equal(http->policy->body_bytes, 10 << 20);
+    assert_int_equal(inner->policy->body_bytes, 1024);
+    assert_int_equal(inner->policy->timeout_ms, 2000);
+    assert_int_equal(plan_of(w, "http", "b.example", "/api")->policy->timeout_ms, 0);
+    assert_int_equal(plan_of(w, "inner", "b.example", "/api")->policy->timeout_ms, 1000);
+    assert_ptr_not_equal(http, inner);
     assert_null(runtime_config_plan_at(w->runtime, runtime_config_plan_count(w->runtime)));
 }
 
@@ -438,12 +436,12 @@ static void templates_are_expanded(void **state)
     struct world *w = *state;
     struct route_query query = ask(w, "http", "demo.example", "/hello");
     const struct plan *plan = plan_of(w, "http", "demo.example", "/hello");
-    assert_text(expand(w, plan, &query, plan->response_headers[0].value), "eu-1");
+    assert_text(expand(w, plan, &query, plan->policy->response_headers[0].value), "eu-1");
 
     query = ask(w, "http", "x", "/user/ann/12");
     plan = plan_of(w, "http", "x", "/user/ann/12");
     message_add(&w->message, SLICE("X-Trace"), SLICE("t1"));
-    assert_text(expand(w, plan, &query, plan->request_headers[0].value), "t1-GET");
+    assert_text(expand(w, plan, &query, plan->policy->request_headers[0].value), "t1-GET");
 
     plan = plan_of(w, "http", "x", "/caf%C3%A9");
     assert_int_equal(plan->action, PLAN_RESPOND);

@@ -114,8 +114,8 @@ static void names_find_their_routes_and_those_of_more_are_passed_over(void **sta
 static void policies_are_those_of_the_listener(void **state)
 {
     (void)state;
-    assert_int_equal(plan_of("pass", "a.example")->idle_ms, 7000);
-    assert_int_equal(plan_of("other", "a.example")->idle_ms, 60000);
+    assert_int_equal(plan_of("pass", "a.example")->policy->idle_ms, 7000);
+    assert_int_equal(plan_of("other", "a.example")->policy->idle_ms, 60000);
 }
 
 static void explain(const char *listener, const char *name)

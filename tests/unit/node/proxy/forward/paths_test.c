@@ -445,7 +445,8 @@ static bool is_allowed(const struct plan *plan, struct slice path, struct arena 
     const struct authorize_request call = {
         .method = SLICE("GET"), .path = path, .principal = &nobody, .arena = arena};
 
-    return plan->auth == NULL || authorize_allows(&plan->auth->authorize[0], &call);
+    return plan->policy->auth == NULL ||
+           authorize_allows(&plan->policy->auth->authorize[0], &call);
 }
 
 static void no_server_reads_a_forwarded_path_as_another_route_or_rule(void **state)

@@ -83,12 +83,13 @@ static void start(const char *limits, const char *route)
 
 static void shorten_defaults(struct runtime_config *runtime)
 {
-    struct plan *plan = &runtime->plans[0];
+    struct plan_policy *policy =
+        (struct plan_policy *)(uintptr_t)runtime_config_plan_at(runtime, 0)->policy;
 
-    if (plan->progress.is_idle_default)
-        plan->idle_ms = LIMIT_MS;
-    if (plan->progress.is_header_timeout_default)
-        plan->progress.header_timeout_ms = LIMIT_MS;
+    if (policy->progress.is_idle_default)
+        policy->idle_ms = LIMIT_MS;
+    if (policy->progress.is_header_timeout_default)
+        policy->progress.header_timeout_ms = LIMIT_MS;
 }
 
 static bool has_event(int fd, short events, int wait_ms)
