@@ -64,6 +64,16 @@ static inline size_t catalog_count(const struct catalog *catalog, enum kind kind
 {
     return cow_set_count(&catalog->by_kind[kind]);
 }
+/* Reports the resources of a kind that differ, in name order: see cow_set_diff(). `before`
+ * may be NULL, which makes every resource an addition. */
+static inline bool catalog_diff(const struct catalog *before, const struct catalog *after,
+                                enum kind kind, cow_set_diff_fn report, void *context)
+{
+    const struct cow_set none = {0};
+
+    return cow_set_diff(before == NULL ? &none : &before->by_kind[kind],
+                        &after->by_kind[kind], report, context);
+}
 /* Returns the first resource of a kind, borrowed, or NULL. */
 const struct resource *catalog_any(const struct catalog *catalog, enum kind kind);
 /* The one Cluster object's spec, or NULL. */

@@ -355,3 +355,32 @@ const struct resource *cow_set_next_of(struct cow_set_cursor *cursor, uint64_t o
 
     return item == NULL || item->order != order ? NULL : go_on(cursor, item);
 }
+
+static bool is_at_shared_page(const struct cow_set_cursor *a,
+                              const struct cow_set_cursor *b)
+{
+    return a->at == 0 && b->at == 0 && here(a) != NULL && here(a) == here(b);
+}
+
+bool cow_set_diff(const struct cow_set *before, const struct cow_set *after,
+                  cow_set_diff_fn report, void *context)
+{
+    struct cow_set_cursor old_at = cow_set_first(before), new_at = cow_set_first(after);
+
+    while (before->body != after->body) {
+        for (; is_at_shared_page(&old_at, &new_at); old_at.page++)
+            new_at.page++;
+        const struct item *old = here(&old_at), *new = here(&new_at);
+        if (old == NULL && new == NULL)
+            break;
+        const int order = old == NULL   ? 1
+                          : new == NULL ? -1
+                                        : compare(old, new->order, new->resource->kind,
+                                                  new->resource->name);
+        const struct resource *removed = order <= 0 ? go_on(&old_at, old) : NULL;
+        const struct resource *added = order >= 0 ? go_on(&new_at, new) : NULL;
+        if (removed != added && !report(context, removed, added))
+            return false;
+    }
+    return true;
+}

@@ -49,4 +49,13 @@ const struct resource *cow_set_next(struct cow_set_cursor *cursor);
 /* Like cow_set_next(), but returns NULL at an item of another order. */
 const struct resource *cow_set_next_of(struct cow_set_cursor *cursor, uint64_t order);
 
+/* Reports one difference. `before` is NULL for an addition, and `after` for a removal.
+ * Returning false ends the walk. */
+typedef bool (*cow_set_diff_fn)(void *context, const struct resource *before,
+                                const struct resource *after);
+/* Reports, in order, the items that are not the same object in both sets, and skips shared
+ * pages. Returns false if `report` did. */
+bool cow_set_diff(const struct cow_set *before, const struct cow_set *after,
+                  cow_set_diff_fn report, void *context);
+
 #endif

@@ -170,7 +170,8 @@ enum result runtime_config_compile(const struct catalog *catalog,
                                    struct runtime_config **ret_runtime, struct error *err)
 {
     struct runtime_config *runtime = calloc(1, sizeof *runtime);
-    struct compile compile = {runtime, catalog, options, .subject = SLICE("Cluster")};
+    struct compile compile = {runtime, catalog, options, options->previous,
+                              .subject = SLICE("Cluster")};
     enum result result;
 
     if (runtime == NULL)
@@ -178,6 +179,7 @@ enum result runtime_config_compile(const struct catalog *catalog,
                          (unsigned long long)options->revision);
     atomic_init(&runtime->references, 1);
     arena_init(&runtime->arena, BLOCK_BYTES, 0);
+    catalog_clone(catalog, &runtime->catalog);
     arena_init(&compile.scratch, BLOCK_BYTES, 0);
     table_init(&compile.addresses);
     table_init(&compile.secrets);

@@ -55,6 +55,7 @@ void runtime_config_dispose(struct runtime_config *runtime)
             runtime->tls->undial(runtime->relay->service.tls);
         }
     }
+    catalog_deinit(&runtime->catalog);
     arena_deinit(&runtime->arena);
     free(runtime);
 }

@@ -404,6 +404,8 @@ typedef enum result (*compile_filters_fn)(struct filter_compile *compile,
 
 struct compile_options {
     uint64_t revision;
+    /* Borrowed. The result shares with it whatever has not changed. NULL: compile all. */
+    const struct runtime_config *previous;
     struct slice node_name, node_region, node_zone;
     bool is_witness;       /* a witness opens no listeners */
     uint64_t no_quorum_ms; /* without a quorum: see consumers_build */

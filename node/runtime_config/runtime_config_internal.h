@@ -18,7 +18,8 @@ struct path_regex {
 
 struct runtime_config {
     atomic_uint references;
-    struct arena arena; /* owns all below, except patterns and health slots */
+    struct arena arena;     /* owns all below, except patterns and health slots */
+    struct catalog catalog; /* a clone, against which the next compile finds changes */
     uint64_t revision;
     struct slice node_name, node_region, node_zone;
     struct runtime_config_settings settings;
@@ -70,6 +71,7 @@ struct compile {
     struct runtime_config *runtime;
     const struct catalog *catalog;
     const struct compile_options *options;
+    const struct runtime_config *previous;   /* NULL: compile everything */
     const struct resource **class_listeners; /* one of each class; NULL: none */
     struct arena scratch;
     const struct consumers *consumers;          /* NULL until the Consumers are compiled */

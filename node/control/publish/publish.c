@@ -156,6 +156,7 @@ static struct compile_options options_for(struct control *control, uint64_t revi
     memcpy(publish->zone, control->zone, sizeof publish->zone);
     relay_peers_take(control);
     return (struct compile_options){.revision = revision,
+                                    .previous = publish->current,
                                     .node_name =
                                         slice_from_string(control->options.identity.name),
                                     .node_region = slice_from_string(publish->region),

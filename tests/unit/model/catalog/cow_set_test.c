@@ -66,6 +66,27 @@ static void assert_same(const struct cow_set *cow_set, const struct model *model
             model->has[i] ? resources[i] : NULL);
 }
 
+static bool replay(void *context, const struct resource *before,
+                   const struct resource *after)
+{
+    struct model *model = context;
+    size_t i = 0;
+
+    assert_true((before == NULL) != (after == NULL)); /* each name has one resource */
+    while (resources[i] != before && resources[i] != after)
+        i++;
+    assert_int_equal(model->has[i], before != NULL);
+    model->has[i] = after != NULL;
+    return true;
+}
+
+static void assert_diff(const struct cow_set *before, struct model replayed,
+                        const struct cow_set *after, const struct model *model)
+{
+    assert_true(cow_set_diff(before, after, replay, &replayed));
+    assert_memory_equal(replayed.has, model->has, sizeof model->has);
+}
+
 static void copies_keep_what_they_had(void **state)
 {
     struct cow_set cow_set, copies[COPIES];
@@ -95,6 +116,7 @@ static void copies_keep_what_they_had(void **state)
         if (rng_chance(&rng, 10)) {
             size_t copy = rng_below(&rng, COPIES);
             assert_same(&copies[copy], &models[copy]);
+            assert_diff(&copies[copy], models[copy], &cow_set, &model);
             cow_set_deinit(&copies[copy]);
             cow_set_share(&cow_set, &copies[copy]);
             models[copy] = model;
