@@ -97,6 +97,15 @@ static char decode_next(struct slice *rest)
     return byte == '+' ? ' ' : byte;
 }
 
+struct slice conditions_decode(struct slice encoded, char *out, size_t capacity)
+{
+    size_t size = 0;
+
+    while (encoded.size > 0 && size < capacity)
+        out[size++] = decode_next(&encoded);
+    return slice_of(out, size);
+}
+
 static bool decoded_equal(struct slice encoded, struct slice text)
 {
     size_t at = 0;
@@ -114,7 +123,6 @@ static bool parameter_matches(const struct condition *condition, struct slice va
                               struct match_state *state)
 {
     char on_stack[DECODED_ON_STACK];
-    size_t size = 0;
 
     if (condition->type == CONDITION_EXACT)
         return decoded_equal(value, condition->text);
@@ -128,24 +136,36 @@ static bool parameter_matches(const struct condition *condition, struct slice va
                                                    .cause = "out of memory"};
         return false;
     }
-    while (value.size > 0)
-        decoded[size++] = decode_next(&value);
-    const bool fits = value_matches(condition, slice_of(decoded, size), state);
+    const bool fits =
+        value_matches(condition, conditions_decode(value, decoded, value.size), state);
     if (decoded != on_stack)
         free(decoded);
     return fits;
 }
 
-static bool parameter_holds(const struct condition *condition, struct slice query,
-                            struct match_state *state)
+bool conditions_next_parameter(struct slice *query, struct slice *ret_name,
+                               struct slice *ret_value)
 {
     struct slice part;
 
-    while (slice_next(&query, '&', &part)) {
-        size_t mark = slice_find_byte(part, '=');
-        struct slice name = mark == SIZE_MAX ? part : slice_sub(part, 0, mark);
-        struct slice value = mark == SIZE_MAX ? SLICE("") : slice_from(part, mark + 1);
-        if (part.size == 0 || !decoded_equal(name, condition->name))
+    while (slice_next(query, '&', &part)) {
+        if (part.size == 0)
+            continue;
+        const size_t mark = slice_find_byte(part, '=');
+        *ret_name = mark == SIZE_MAX ? part : slice_sub(part, 0, mark);
+        *ret_value = mark == SIZE_MAX ? SLICE("") : slice_from(part, mark + 1);
+        return true;
+    }
+    return false;
+}
+
+static bool parameter_holds(const struct condition *condition, struct slice query,
+                            struct match_state *state)
+{
+    struct slice name, value;
+
+    while (conditions_next_parameter(&query, &name, &value)) {
+        if (!decoded_equal(name, condition->name))
             continue;
         if (condition->type == CONDITION_ABSENT)
             return false;

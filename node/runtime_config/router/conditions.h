@@ -34,4 +34,10 @@ struct conditions_of_route {
 bool conditions_hold(const struct conditions_of_route *conditions,
                      const struct route_query *query, const struct condition **ret_miss);
 
+/* Takes the next parameter from a query. Both results are still encoded. */
+bool conditions_next_parameter(struct slice *query, struct slice *ret_name,
+                               struct slice *ret_value);
+/* Decodes a name or a value into `out`, and cuts it at `capacity`. */
+struct slice conditions_decode(struct slice encoded, char *out, size_t capacity);
+
 #endif

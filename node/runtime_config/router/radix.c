@@ -1,259 +1,171 @@
-/* Builds the radix tree of a host class from its routes, sorted by path. Routes that share
- * a prefix are adjacent, so a node is a range of routes. Its label is the common prefix of
- * the first and the last, its entries are the routes that end there, and its children are
- * the ranges with the same next byte. */
-#include "node/runtime_config/router/router_internal.h"
+/* A node is one allocation with its label and the pointers to its children, so a node that
+ * gains or loses a child is replaced. A change costs at most one node of 256 children for
+ * each byte of the key. */
+#include "node/runtime_config/router/radix.h"
 
 #include <stdlib.h>
 
-int radix_rank_compare(const struct router_route *a, const struct router_route *b)
+/* A node with the values of `source` (NULL: none), which it takes. The caller fills in the
+ * label and the children. */
+static struct radix_node *node_new(const struct radix_node *source, size_t label_size,
+                                   size_t child_count)
 {
-    uint32_t a_matches = a->conditions.header_count + a->conditions.query_count;
-    uint32_t b_matches = b->conditions.header_count + b->conditions.query_count;
+    struct radix_node *node = router_part_new(
+        PART_RADIX_NODE, sizeof *node + radix_children_offset(label_size, child_count) +
+                             child_count * sizeof(void *));
 
-    if (a->priority != b->priority)
-        return a->priority > b->priority ? -1 : 1;
-    if (a->has_methods != b->has_methods)
-        return a->has_methods ? -1 : 1;
-    return (a_matches < b_matches) - (a_matches > b_matches);
-}
-
-static int precedence_compare(const struct router_route *a, const struct router_route *b)
-{
-    const int order = radix_rank_compare(a, b);
-
-    if (order != 0)
-        return order;
-    /* Ties of regexes depend on the request, so the search decides them. */
-    if (a->path_type != ROUTE_PATH_REGEX &&
-        a->spelling.is_respelled != b->spelling.is_respelled)
-        return a->spelling.is_respelled ? 1 : -1;
-    if (a->is_for_head != b->is_for_head)
-        return a->is_for_head ? -1 : 1;
-    return slice_compare(a->name, b->name); /* a tie is refused at apply */
-}
-
-static int path_compare(const void *a, const void *b)
-{
-    const struct router_route *left = *(const struct router_route *const *)a;
-    const struct router_route *right = *(const struct router_route *const *)b;
-    bool left_regex = left->path_type == ROUTE_PATH_REGEX;
-    bool right_regex = right->path_type == ROUTE_PATH_REGEX;
-
-    if (left_regex != right_regex)
-        return left_regex ? 1 : -1;
-    if (!left_regex) {
-        int order = slice_compare(left->path, right->path);
-        if (order != 0)
-            return order;
-        if (left->path_type != right->path_type)
-            return left->path_type < right->path_type ? -1 : 1;
-    }
-    return precedence_compare(left, right);
-}
-
-static void candidate_set(struct candidate *candidate, const struct router_route *route)
-{
-    *candidate = (struct candidate){.route = route,
-                                    .plans = route->plans,
-                                    .methods = route->methods,
-                                    .priority = route->priority,
-                                    .is_conditional = route->is_conditional};
-}
-
-#define POOL_BYTES (64u * 1024)
-
-void *cache_line_alloc(struct cache_line_pool *pool, size_t size)
-{
-    size = (size + ROUTER_LINE - 1) / ROUTER_LINE * ROUTER_LINE;
-    if (size > pool->left) {
-        size_t fresh = size > POOL_BYTES ? size : POOL_BYTES;
-        char *piece = arena_alloc(pool->arena, fresh + ROUTER_LINE);
-        if (piece == NULL)
-            return NULL;
-        pool->at = piece + (-(uintptr_t)piece & (ROUTER_LINE - 1));
-        pool->left = fresh;
-    }
-    void *lines = pool->at;
-    memset(lines, 0, size);
-    pool->at += size;
-    pool->left -= size;
-    return lines;
-}
-
-struct build {
-    struct cache_line_pool *pool;
-    struct arena *arena;
-    const struct router_route **routes; /* sorted by path */
-};
-
-static bool ends_segment(struct slice path, size_t size)
-{
-    return size >= path.size || path.data[size] == '/' ||
-           (size > 0 && path.data[size - 1] == '/');
-}
-
-/* Builds the entry for the routes from..to, which have the same path and type. */
-static struct router_entry *entry_build(struct build *build, size_t from, size_t to)
-{
-    size_t count = to - from;
-    struct router_entry *entry =
-        arena_alloc(build->arena, sizeof *entry + count * sizeof entry->candidates[0]);
-
-    if (entry == NULL)
+    if (node == NULL)
         return NULL;
-    *entry = (struct router_entry){.size = (uint32_t)build->routes[from]->path.size,
-                                   .count = (uint32_t)count,
-                                   .chain_priority = build->routes[from]->priority};
-    for (size_t i = 0; i < count; i++)
-        candidate_set(&entry->candidates[i], build->routes[from + i]);
-    return entry;
+    node->label_size = (uint32_t)label_size;
+    node->child_count = (uint16_t)child_count;
+    if (source != NULL) {
+        node->has_only = source->has_only;
+        memcpy(&node->only, &source->only, sizeof node->only);
+    }
+    return node;
 }
 
-/* Prefix entries on the way from the root to the node being built. */
-struct ancestry {
-    const struct router_entry *entry;
-    const struct ancestry *above;
-};
-
-static void entry_link(struct router_entry *entry, struct slice path,
-                       const struct ancestry *above)
+static void copy_children(struct radix_node *to, size_t to_at,
+                          const struct radix_node *from, size_t from_at, size_t count)
 {
-    while (above != NULL && !ends_segment(path, above->entry->size))
-        above = above->above;
-    if (above == NULL)
+    memcpy(to->text + to->label_size + to_at, from->text + from->label_size + from_at,
+           count);
+    memcpy(radix_children(to) + to_at, radix_children(from) + from_at,
+           count * sizeof(void *));
+}
+
+/* The functions below get an unshared node, and move its references to its replacement. */
+
+static bool split_label(struct radix_node **slot, size_t size)
+{
+    struct radix_node *old = *slot;
+    struct radix_node *upper = node_new(NULL, size, 1);
+    struct radix_node *lower = node_new(old, old->label_size - size - 1, old->child_count);
+
+    if (upper == NULL || lower == NULL) {
+        free(upper);
+        free(lower);
+        return false;
+    }
+    memcpy(upper->text, old->text, size + 1);
+    radix_children(upper)[0] = lower;
+    memcpy(lower->text, old->text + size + 1, lower->label_size);
+    copy_children(lower, 0, old, 0, old->child_count);
+    free(old);
+    *slot = upper;
+    return true;
+}
+
+static struct radix_node *leaf_new(struct slice label)
+{
+    struct radix_node *leaf = node_new(NULL, label.size, 0);
+
+    if (leaf != NULL && label.size > 0)
+        memcpy(leaf->text, label.data, label.size);
+    return leaf;
+}
+
+static struct radix_node *add_leaf(struct radix_node **slot, struct slice rest)
+{
+    struct radix_node *old = *slot;
+    struct radix_node *node = node_new(old, old->label_size, old->child_count + 1u);
+    struct radix_node *leaf = leaf_new(slice_from(rest, 1));
+    size_t at = 0;
+
+    if (node == NULL || leaf == NULL) {
+        free(node);
+        free(leaf);
+        return NULL;
+    }
+    while (at < old->child_count &&
+           (unsigned char)old->text[old->label_size + at] < (unsigned char)rest.data[0])
+        at++;
+    memcpy(node->text, old->text, old->label_size);
+    copy_children(node, 0, old, 0, at);
+    copy_children(node, at + 1, old, at, old->child_count - at);
+    node->text[node->label_size + at] = rest.data[0];
+    radix_children(node)[at] = leaf;
+    free(old);
+    *slot = node;
+    return leaf;
+}
+
+struct radix_node *radix_edit(struct radix_node **root, struct slice key)
+{
+    struct radix_node **slot = root;
+
+    if (*root == NULL)
+        return *root = leaf_new(key);
+    for (;;) {
+        struct radix_node *node = router_part_unshare(*slot);
+        size_t common = 0;
+        if (node == NULL)
+            return NULL;
+        *slot = node;
+        while (common < node->label_size && common < key.size &&
+               node->text[common] == key.data[common])
+            common++;
+        if (common < node->label_size && !split_label(slot, common))
+            return NULL;
+        node = *slot;
+        if (common == key.size)
+            return node;
+        const size_t at = radix_child_position(node, key.data[common]);
+        if (at >= node->child_count)
+            return add_leaf(slot, slice_from(key, common));
+        slot = &radix_children(node)[at];
+        key = slice_from(key, common + 1);
+    }
+}
+
+/* Works in place, so that it cannot fail. */
+static void remove_child(struct radix_node *node, size_t at)
+{
+    struct radix_node **children = radix_children(node);
+    char *bytes = node->text + node->label_size;
+    const size_t after = node->child_count - at - 1;
+
+    memmove(bytes + at, bytes + at + 1, after);
+    memmove(children + at, children + at + 1, after * sizeof(void *));
+    node->child_count--;
+    memmove(radix_children(node), children, node->child_count * sizeof(void *));
+}
+
+/* Without memory the two nodes stay apart, which is still a valid tree. */
+static void merge_with_child(struct radix_node **slot)
+{
+    struct radix_node *old = *slot;
+    const struct radix_node *child = radix_children(old)[0];
+    const size_t size = old->label_size + 1u;
+    struct radix_node *node = node_new(child, size + child->label_size, child->child_count);
+
+    if (node == NULL)
         return;
-    entry->up = above->entry;
-    if (entry->up->chain_priority > entry->chain_priority)
-        entry->chain_priority = entry->up->chain_priority;
+    memcpy(node->text, old->text, size);
+    memcpy(node->text + size, child->text, child->label_size);
+    copy_children(node, 0, child, 0, child->child_count);
+    router_part_ref_children(node); /* the child may be shared */
+    router_part_unref(old);
+    *slot = node;
 }
 
-static bool node_build(struct build *build, struct radix_node *node, size_t from, size_t to,
-                       size_t depth, const struct ancestry *above);
-
-static bool children_build(struct build *build, struct radix_node *node, size_t from,
-                           size_t to, size_t depth, const struct ancestry *above)
+void radix_prune(struct radix_node **root, struct slice key)
 {
-    size_t count = 0;
+    struct radix_node *node = *root;
 
-    for (size_t i = from; i < to; i++)
-        if (i == from ||
-            build->routes[i]->path.data[depth] != build->routes[i - 1]->path.data[depth])
-            count++;
-    if (count == 0)
-        return true;
-    size_t bytes_size = far_bytes_size(count);
-    char *block =
-        cache_line_alloc(build->pool, bytes_size + count * sizeof(struct radix_node));
-    if (block == NULL)
-        return false;
-    struct radix_node *children = (struct radix_node *)(void *)(block + bytes_size);
-    char *bytes = bytes_size == 0 ? node->bytes : block;
-    node->children = children;
-    node->child_count = (uint16_t)count;
-    for (size_t i = from, at = 0; i < to; at++) {
-        size_t end = i + 1;
-        while (end < to &&
-               build->routes[end]->path.data[depth] == build->routes[i]->path.data[depth])
-            end++;
-        bytes[at] = build->routes[i]->path.data[depth];
-        if (!node_build(build, &children[at], i, end, depth + 1, above))
-            return false;
-        i = end;
+    if (key.size > node->label_size) {
+        const size_t at = radix_child_position(node, key.data[node->label_size]);
+        radix_prune(&radix_children(node)[at], slice_from(key, node->label_size + 1u));
+        if (radix_children(node)[at] == NULL)
+            remove_child(node, at);
     }
-    return true;
-}
-
-static bool ends_set(struct build *build, struct radix_node *node,
-                     const struct node_ends *ends)
-{
-    const struct router_entry *single = ends->exact == NULL    ? ends->prefix
-                                        : ends->prefix == NULL ? ends->exact
-                                                               : NULL;
-
-    if (ends->exact == NULL && ends->prefix == NULL)
-        return true;
-    struct node_ends *copy = arena_alloc(build->arena, sizeof *copy);
-    if (copy == NULL)
-        return false;
-    *copy = *ends;
-    node->ends = copy;
-    if (single != NULL && single->count == 1 && !single->candidates[0].is_conditional) {
-        node->only = single->candidates[0].plans;
-        node->only_methods = single->candidates[0].methods;
-        node->only_priority = single->candidates[0].priority;
-        node->only_is_exact = single == ends->exact;
-        node->only_is_last = single->chain_priority == node->only_priority;
+    if (node->has_only || node->values[0] != NULL || node->values[1] != NULL ||
+        node->count > 0)
+        return;
+    if (node->child_count == 1) {
+        merge_with_child(root);
+    } else if (node->child_count == 0) {
+        router_part_unref(node);
+        *root = NULL;
     }
-    return true;
-}
-
-static bool node_build(struct build *build, struct radix_node *node, size_t from, size_t to,
-                       size_t depth, const struct ancestry *above)
-{
-    struct slice first = build->routes[from]->path, last = build->routes[to - 1]->path;
-    size_t end = depth;
-
-    while (end < first.size && end < last.size && first.data[end] == last.data[end])
-        end++;
-    node->label_size = (uint32_t)(end - depth);
-    if (node->label_size <= LABEL_INLINE) {
-        if (end > depth)
-            memcpy(node->label.text, first.data + depth, end - depth);
-    } else {
-        struct slice copy = arena_copy(build->arena, slice_sub(first, depth, end - depth));
-        if (copy.data == NULL)
-            return false;
-        node->label.far = copy.data;
-    }
-
-    struct ancestry here = {NULL, above};
-    struct node_ends ends = {NULL, NULL};
-    while (from < to && build->routes[from]->path.size == end) {
-        size_t next = from + 1;
-        while (next < to && build->routes[next]->path.size == end &&
-               build->routes[next]->path_type == build->routes[from]->path_type)
-            next++;
-        struct router_entry *entry = entry_build(build, from, next);
-        if (entry == NULL)
-            return false;
-        if (build->routes[from]->path_type == ROUTE_PATH_EXACT) {
-            ends.exact = entry;
-        } else {
-            entry_link(entry, build->routes[from]->path, above);
-            ends.prefix = entry;
-            here.entry = entry;
-        }
-        from = next;
-    }
-    return ends_set(build, node, &ends) &&
-           children_build(build, node, from, to, end, here.entry == NULL ? above : &here);
-}
-
-bool radix_build(struct cache_line_pool *pool, struct host_class *class,
-                 const struct router_route **routes, size_t count)
-{
-    struct build build = {pool, pool->arena, routes};
-    size_t tree_count = 0;
-
-    qsort(routes, count, sizeof(struct router_route *), path_compare);
-    class->priority = INT16_MIN;
-    for (size_t i = 0; i < count; i++) {
-        if (routes[i]->path_type != ROUTE_PATH_REGEX)
-            tree_count++;
-        if (routes[i]->priority > class->priority)
-            class->priority = routes[i]->priority;
-    }
-    if (tree_count < count) {
-        struct candidate *regexes =
-            arena_alloc(pool->arena, (count - tree_count) * sizeof *regexes);
-        if (regexes == NULL)
-            return false;
-        for (size_t i = tree_count; i < count; i++)
-            candidate_set(&regexes[i - tree_count], routes[i]);
-        class->regexes = regexes;
-        class->regex_count = (uint32_t)(count - tree_count);
-    }
-    class->has_tree = tree_count > 0;
-    return !class->has_tree || node_build(&build, &class->root, 0, tree_count, 0, NULL);
 }

@@ -1,15 +1,14 @@
-/* The router: finds a request's route, with a hash table of hosts and radix trees of paths.
- * It is built once in an arena and is then read-only. Any thread.
+/* The router: finds a request's route. A router never changes. router_change() derives a
+ * new one, which shares all unchanged parts with the old one. Any thread.
  *
- * A route is listed in a class for each of its hosts: an exact host, a wildcard suffix, or
- * any host. A class has a radix tree of exact and prefix paths, and a list of regexes.
+ * A route is listed under each of its hosts: an exact host, a wildcard suffix, or any host.
+ * A host has a radix tree of exact and prefix paths, and a set of regex routes.
  *
- * Priority outranks everything, including host specificity. Each class, prefix chain and
- * candidate records its highest priority, so the search skips what cannot beat the current
- * match. With equal priorities a lookup costs one hash and one tree walk. At worst it walks
- * one tree per class that covers the host (labels + 2) and the prefixes of the path. Routes
- * of one path that differ by method, headers or query are tried in order, and so are
- * regexes. */
+ * Priority outranks everything, including host specificity. Each host and candidate records
+ * its priority, so the search skips what cannot beat the current match. With equal
+ * priorities a lookup costs one hash and one tree walk. At worst it walks one tree
+ * of paths per host entry that covers the request's host (labels + 2). Regex routes, and
+ * the routes of one path, are tried in order; route_index.h narrows them down first. */
 #ifndef GW_NODE_RUNTIME_CONFIG_ROUTER_ROUTER_H
 #define GW_NODE_RUNTIME_CONFIG_ROUTER_ROUTER_H
 
@@ -27,7 +26,7 @@ struct route_spelling {
     const bool *respelled_hosts;           /* one for each host; NULL: none is */
     struct slice normal_regex;             /* regex routes with equal texts tie */
     const struct pattern *written_pattern; /* NULL: the regex is written in normal form */
-    bool is_respelled; /* its path or prefix, or the host that it is listed under */
+    bool is_respelled;                     /* its path or prefix */
 };
 
 /* A route as the router needs it; outlives the router. */
@@ -52,7 +51,8 @@ struct router_route {
 
 struct router;
 
-/* Borrows `routes`. Returns NULL when out of memory. */
+/* Builds a router that lives as long as the arena, and is not passed to router_change() or
+ * router_unref(). Borrows `routes`. Returns NULL when out of memory. */
 struct router *router_build(struct arena *arena, const struct router_route *routes,
                             size_t count);
 
