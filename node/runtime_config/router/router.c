@@ -281,6 +281,62 @@ const struct plan *router_find(const struct router *router, const struct route_q
     return find(router, &with_state, ret_allowed);
 }
 
+/* --- visiting the routes of a host --- */
+
+struct visitor {
+    bool (*visit)(void *context, const struct router_route *route);
+    void *context;
+};
+
+/* `part` is NULL, a set, or a node of a host or of a path. */
+static bool visit_part(const struct visitor *visitor, const void *part, bool is_host)
+{
+    const struct radix_node *node = part;
+    const struct candidate_list *list = part;
+
+    if (part == NULL)
+        return true;
+    switch (((const struct router_part *)part)->type) {
+    case PART_INDEX:
+        return visit_part(visitor, ((const struct route_index *)part)->all, false);
+    case PART_LIST:
+        for (uint32_t i = 0; i < list->count; i++)
+            if (!(list->is_branch ? visit_part(visitor, list->items[i].child, false)
+                                  : visitor->visit(visitor->context, list->items[i].route)))
+                return false;
+        return true;
+    default:
+        /* The children of a host are other hosts. */
+        for (uint32_t i = 0; !is_host && i < node->child_count; i++)
+            if (!visit_part(visitor, radix_children(node)[i], false))
+                return false;
+        return node->has_only ? visitor->visit(visitor->context, node->only.route)
+                              : visit_part(visitor, node->values[1], false) &&
+                                    visit_part(visitor, node->values[0], false);
+    }
+}
+
+bool router_visit_host(const struct router *router, struct slice host,
+                       bool (*visit)(void *context, const struct router_route *route),
+                       void *context)
+{
+    const struct visitor visitor = {visit, context};
+    uint32_t labels = 0;
+
+    if (router->exact != NULL &&
+        !visit_part(&visitor, host_find(router->exact, host), true))
+        return false;
+    for (size_t i = host.size;
+         router->wildcards != NULL && i-- > 1 && labels < router->wildcard_labels;) {
+        if (host.data[i] != '.')
+            continue;
+        labels++;
+        if (!visit_part(&visitor, host_find(router->wildcards, slice_from(host, i)), true))
+            return false;
+    }
+    return visit_part(&visitor, router->any, true);
+}
+
 /* --- matching a single route --- */
 
 bool router_host_matches(const struct router_route *route, struct slice host)

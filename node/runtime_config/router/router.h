@@ -80,6 +80,12 @@ const struct plan *router_find(const struct router *router, const struct route_q
 /* Prefetches the table slot of a host that is about to be looked up. */
 void router_prefetch(const struct router *router, struct slice host);
 
+/* Calls `visit` for each route whose hosts cover `host`, in no particular order and perhaps
+ * more than once. Stops and returns false when `visit` returns false. */
+bool router_visit_host(const struct router *router, struct slice host,
+                       bool (*visit)(void *context, const struct router_route *route),
+                       void *context);
+
 /* These match a single route, without the router. */
 bool router_host_matches(const struct router_route *route, struct slice host);
 bool router_path_matches(const struct router_route *route, struct slice path,

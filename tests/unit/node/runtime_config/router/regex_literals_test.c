@@ -24,6 +24,8 @@ static void only_text_that_every_match_has_is_a_literal(void **state)
         {"^/a{0,2}b", "^/ b "},
         {"^/[[:alpha:]]+/(?<id>\\d+)/b", "^/ / /b "},
         {"^/a/(b+)+/c", "^/a/ "},
+        {"x?^/a", "/a "},
+        {"(^|/b)/a", "/a "},
         {"^/a|/b", ""},
         {"(?m)^/a", ""},
         {"(?x)^/a b", ""},

@@ -239,6 +239,42 @@ static const struct plan *linear_find(const struct version *version,
     return best == NULL || match_state_has_failed(query->state) ? NULL : best->plans;
 }
 
+static bool mark_visited(void *context, const struct router_route *route)
+{
+    struct version *unvisited = context;
+
+    for (size_t i = 0; i < ROUTES; i++)
+        if ((const void *)unvisited->routes[i] == route)
+            unvisited->routes[i] = NULL;
+    return true;
+}
+
+static bool stop_visit(void *context, const struct router_route *route)
+{
+    (void)route;
+    ++*(unsigned *)context;
+    return false;
+}
+
+static void compare_visit(const struct version *version, struct slice host)
+{
+    struct version unvisited = *version;
+    unsigned calls = 0;
+    bool has_any = false;
+
+    assert_true(router_visit_host(version->router, host, mark_visited, &unvisited));
+    for (size_t i = 0; i < ROUTES; i++) {
+        if (version->routes[i] == NULL)
+            continue;
+        assert_int_equal(unvisited.routes[i] == NULL,
+                         router_host_matches(&version->routes[i]->route, host));
+        has_any |= unvisited.routes[i] == NULL;
+    }
+    assert_int_equal(router_visit_host(version->router, host, stop_visit, &calls),
+                     !has_any);
+    assert_int_equal(calls, has_any);
+}
+
 struct outcomes {
     size_t found, other_method, failed, aliased;
 };
@@ -332,6 +368,7 @@ static void every_version_agrees_with_a_linear_search(void **state)
             struct version *replaced = &versions[rng_below(&rng, VERSIONS)];
             version_deinit(replaced);
             *replaced = next;
+            compare_visit(&next, PICK(&rng, request_hosts));
             for (size_t i = 0; i < (size_t)VERSIONS * 20; i++)
                 if (versions[i % VERSIONS].router != NULL)
                     compare_request(&versions[i % VERSIONS], &rng, &outcomes);
@@ -546,6 +583,33 @@ static void a_request_with_more_keys_than_a_cursor_holds_finds_its_route(void **
     large_free(large);
 }
 
+static void an_index_does_not_hide_a_condition_without_a_result(void **state)
+{
+    (void)state;
+    struct large *large = large_new(&(struct shape){.prefix = "/", .parameter = "#"});
+    struct condition conditions[] = {{CONDITION_REGEX, 0, SLICE("a")},
+                                     {CONDITION_EXACT, 0, SLICE("t"), SLICE("other")}};
+    struct router_route first = large->routes[0];
+    const struct router_route *added = &first;
+    struct match_state match = {0};
+    const struct route_query query = {
+        .path = SLICE("/"), .query = SLICE("a=%FF&t=1"), .state = &match};
+    struct pattern *pattern;
+    struct error err;
+    uint32_t allowed;
+
+    assert_int_equal(pattern_new(SLICE("(*UTF)x"), &pattern, &err), GW_OK);
+    conditions[0].pattern = pattern;
+    first.conditions = (struct conditions_of_route){.query = conditions, .query_count = 2};
+    struct router *router = router_change(
+        large->router, &(struct router_changes){.added = &added, .added_count = 1});
+    assert_null(router_find(router, &query, &allowed));
+    assert_ptr_equal(match.regex.failed, pattern);
+    router_unref(router);
+    pattern_free(pattern);
+    large_free(large);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -553,6 +617,7 @@ int main(void)
         cmocka_unit_test(a_change_shares_all_but_a_few_parts),
         cmocka_unit_test(a_request_tries_few_of_many_routes),
         cmocka_unit_test(a_request_with_more_keys_than_a_cursor_holds_finds_its_route),
+        cmocka_unit_test(an_index_does_not_hide_a_condition_without_a_result),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
