@@ -7,6 +7,7 @@
 #   proxy                                                         all of these
 #   consensus consensus-PART visible visible-MS restart restart-ROUTES import import-OBJECTS agree neighbours flood   see the scripts of those names
 #   resilience resilience-SCENARIO                                 requests lost in failures, beside others: resilience/run.py
+#   scale scale-MEASURE                                            the cost of a large configuration: scale/run.py
 #
 # Without one: all of `proxy`, then `consensus`; about half an hour. No figure decides the status. Ends with a table of the
 # proxy's figures beside their aims, and the lines `RATIO WORKLOAD PEER X.XX` of all workloads: ours divided by theirs.
@@ -18,9 +19,9 @@ for workload in "$@"; do
     case $workload in
     proxy | W[1-9] | W1[01] | W5r | W8t | observe | latency | workers | policies) ;;
     consensus | consensus-* | visible | visible-* | restart | restart-* | import | import-* | agree | neighbours | flood) ;;
-    resilience | resilience-*) ;;
+    resilience | resilience-* | scale | scale-*) ;;
     *)
-        echo "bench: unknown workload '$workload'; there are: $proxy, proxy for all of these, consensus, visible, restart, import, agree, neighbours, flood, resilience" >&2
+        echo "bench: unknown workload '$workload'; there are: $proxy, proxy for all of these, consensus, visible, restart, import, agree, neighbours, flood, resilience, scale" >&2
         exit 2
         ;;
     esac
@@ -34,8 +35,8 @@ run_all() {
         proxy) "$here/proxy.sh" $proxy || status=1 ;;
         consensus | visible | restart | import | agree | neighbours | flood) "$here/$workload.sh" || status=1 ;;
         consensus-* | visible-* | restart-* | import-*) "$here/${workload%%-*}.sh" "${workload#*-}" || status=1 ;;
-        resilience) "$here/resilience/run.py" || status=1 ;;
-        resilience-*) "$here/resilience/run.py" "${workload#*-}" || status=1 ;;
+        resilience | scale) "$here/$workload/run.py" || status=1 ;;
+        resilience-* | scale-*) "$here/${workload%%-*}/run.py" "${workload#*-}" || status=1 ;;
         *) "$here/proxy.sh" "$workload" || status=1 ;;
         esac
     done
