@@ -56,11 +56,31 @@ static inline const struct radix_node *radix_child(const struct radix_node *node
     return at < node->child_count ? radix_children(node)[at] : NULL;
 }
 
-static inline bool radix_label_matches(const struct radix_node *node, const char *text,
-                                       size_t size)
+/* Compares the first and the last `width` bytes, which may overlap. */
+static inline bool radix_ends_equal(const char *a, const char *b, size_t size, size_t width)
 {
-    return node->label_size == 0 ||
-           (size >= node->label_size && memcmp(text, node->text, node->label_size) == 0);
+    return memcmp(a, b, width) == 0 &&
+           memcmp(a + size - width, b + size - width, width) == 0;
+}
+
+/* Most labels are short, and a call of memcmp() would cost more than the comparison. */
+static inline bool radix_label_matches(const struct radix_node *node, const char *text,
+                                       size_t text_size)
+{
+    const size_t size = node->label_size;
+    const char *label = node->text;
+
+    if (size == 0)
+        return true;
+    if (size > text_size)
+        return false;
+    if (size < 4)
+        return text[0] == label[0] && text[size / 2] == label[size / 2] &&
+               text[size - 1] == label[size - 1];
+    if (size <= 8)
+        return radix_ends_equal(text, label, size, 4);
+    return size <= 16 ? radix_ends_equal(text, label, size, 8)
+                      : memcmp(text, label, size) == 0;
 }
 
 /* Returns the node of `key`, which may hold nothing, or NULL. */

@@ -110,8 +110,10 @@ static bool loses_tie(struct search *search, const struct candidate *candidate,
     return false;
 }
 
-/* Searches an index, or a list of regex routes. */
-static void cursor_search(struct search *search, const struct router_part *set)
+/* Searches an index, or a list of regex routes. Inlined, it would slow down the common
+ * case. */
+__attribute__((noinline)) static void cursor_search(struct search *search,
+                                                    const struct router_part *set)
 {
     const struct route_query *query = search->query;
     const struct candidate *candidate;
@@ -146,6 +148,12 @@ static inline void path_search(struct search *search, const struct radix_node *n
 {
     const struct candidate *candidate = &node->only, *end = candidate + 1;
 
+    if (node->has_only && !candidate->is_conditional &&
+        (candidate->methods & search->method) != 0) {
+        if (candidate->priority > search->priority)
+            accept_candidate(search, candidate);
+        return;
+    }
     if (!node->has_only) {
         const struct router_part *set = node->values[type];
         if (set->type == PART_INDEX) {
@@ -166,7 +174,8 @@ static inline void path_search(struct search *search, const struct radix_node *n
 
 /* The first `at` bytes of the path lead to the node and through its label. Longer prefixes
  * come first, so the search recurses at each further prefix that matches. */
-static void tree_search(struct search *search, const struct radix_node *node, size_t at)
+static inline void tree_search(struct search *search, const struct radix_node *node,
+                               size_t at)
 {
     const char *path = search->query->path.data;
     const size_t size = search->query->path.size;
