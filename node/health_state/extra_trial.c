@@ -65,7 +65,7 @@ void extra_trial_note_failure(struct health_state *health_state,
 static bool take(struct health_slot *breaker, enum extra_trial_kind kind,
                  uint32_t in_flight, uint64_t now_ms)
 {
-    _Atomic uint64_t *due = &breaker->extra_due_ms[kind];
+    _Atomic uint64_t *due = &slot_detail_for_write(breaker)->extra_due_ms[kind];
     uint64_t due_ms = atomic_load_explicit(due, memory_order_relaxed);
     const uint64_t next_ms = (due_ms > now_ms ? due_ms : now_ms) + limits[kind].interval_ms;
 
@@ -104,10 +104,10 @@ bool extra_trial_begin(struct extra_trial *trial, struct health_state *health_st
     _Atomic uint32_t *class_in_flight =
         &health_state->class_in_flight[class_key % CLASS_CELLS];
 
-    if (atomic_load(&breaker->extra_in_flight) >= IN_FLIGHT_MAX ||
+    if (DETAIL_LOAD(breaker, extra_in_flight) >= IN_FLIGHT_MAX ||
         !is_chosen(health_state, breaker, class_key, atomic_load(class_in_flight), request))
         return false;
-    atomic_fetch_add(&breaker->extra_in_flight, 1);
+    atomic_fetch_add(&slot_detail_for_write(breaker)->extra_in_flight, 1);
     atomic_fetch_add(class_in_flight, 1);
     *trial = (struct extra_trial){breaker, class_in_flight};
     return true;
@@ -117,7 +117,7 @@ void extra_trial_end(struct extra_trial *trial)
 {
     if (trial->breaker == NULL)
         return;
-    atomic_fetch_sub(&trial->breaker->extra_in_flight, 1);
+    atomic_fetch_sub(&slot_detail_for_write(trial->breaker)->extra_in_flight, 1);
     atomic_fetch_sub(trial->class_in_flight, 1);
     *trial = (struct extra_trial){0};
 }

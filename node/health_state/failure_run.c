@@ -18,32 +18,33 @@ void failure_run_record(struct health_slot *endpoint, bool is_success, uint64_t 
         if (run != 0)
             STORE(endpoint->run, 0);
         if (health_slot_share(endpoint) < HEALTH_STATE_ALL)
-            STORE(endpoint->served_ms, now_ms);
+            DETAIL_STORE(endpoint, served_ms, now_ms);
         return;
     }
     if (run == 0) {
-        STORE(endpoint->run_ms, now_ms);
-        STORE(endpoint->run_client, client);
-    } else if (LOAD(endpoint->run_client) != client) {
-        STORE(endpoint->run_client, 0);
+        DETAIL_STORE(endpoint, run_ms, now_ms);
+        DETAIL_STORE(endpoint, run_client, client);
+    } else if (DETAIL_LOAD(endpoint, run_client) != client) {
+        DETAIL_STORE(endpoint, run_client, 0);
     }
     if (run < RUN_MIN)
         STORE(endpoint->run, run + 1);
-    STORE(endpoint->tried_ms, now_ms);
+    DETAIL_STORE(endpoint, tried_ms, now_ms);
 }
 
 bool failure_run_is_failing(const struct health_slot *endpoint, uint64_t client,
                             uint64_t now_ms)
 {
-    if (LOAD(endpoint->run) < RUN_MIN || now_ms < LOAD(endpoint->run_ms) + RUN_MIN_MS)
+    if (LOAD(endpoint->run) < RUN_MIN ||
+        now_ms < DETAIL_LOAD(endpoint, run_ms) + RUN_MIN_MS)
         return false;
-    const uint64_t only = LOAD(endpoint->run_client);
+    const uint64_t only = DETAIL_LOAD(endpoint, run_client);
     return only == 0 || only == client;
 }
 
 bool failure_run_is_serving(const struct health_slot *endpoint, uint64_t now_ms)
 {
-    const uint64_t served_ms = LOAD(endpoint->served_ms);
+    const uint64_t served_ms = DETAIL_LOAD(endpoint, served_ms);
 
     return LOAD(endpoint->run) < RUN_MIN && served_ms != 0 &&
            now_ms < served_ms + SERVING_MS;
@@ -52,8 +53,9 @@ bool failure_run_is_serving(const struct health_slot *endpoint, uint64_t now_ms)
 bool failure_run_take_trial(struct health_slot *endpoint, uint32_t interval_ms,
                             uint64_t now_ms)
 {
-    uint64_t tried_ms = LOAD(endpoint->tried_ms);
+    uint64_t tried_ms = DETAIL_LOAD(endpoint, tried_ms);
 
     return now_ms >= tried_ms + interval_ms &&
-           atomic_compare_exchange_strong(&endpoint->tried_ms, &tried_ms, now_ms);
+           atomic_compare_exchange_strong(&slot_detail_for_write(endpoint)->tried_ms,
+                                          &tried_ms, now_ms);
 }

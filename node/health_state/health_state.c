@@ -4,8 +4,11 @@
  * when it compiles or frees a runtime config. The health thread publishes with a few
  * relaxed atomics, since a verdict orders no other memory. An unreferenced slot goes to a
  * free list and is reused as "up". Chunks are kept until the health state is freed, so
- * memory use follows the peak number of slots. */
+ * memory use follows the peak number of slots. A healthy slot costs 64 bytes, its key and a
+ * hash bucket of 4 bytes. */
 #include "node/health_state/health_state_internal.h"
+
+#include "base/hash.h"
 
 #include <assert.h>
 #include <stdio.h>
@@ -16,7 +19,8 @@
 #define WORD_PANIC    0x20000u
 #define WORD_EXTRA    0x40000u
 
-#define ASKED_STEP_MS 10u /* limits writes during a burst of rejections */
+#define CONNECTED_STEP_MS 50u /* limits writes to a cache line that all workers read */
+#define ASKED_STEP_MS     10u /* limits writes during a burst of rejections */
 
 struct health_state *health_state_new(void)
 {
@@ -24,7 +28,6 @@ struct health_state *health_state_new(void)
     if (health_state == NULL)
         return NULL;
     pthread_mutex_init(&health_state->lock, NULL);
-    table_init(&health_state->slots);
     health_wakeup_open(health_state);
     return health_state;
 }
@@ -34,15 +37,17 @@ void health_state_free(struct health_state *health_state)
     if (health_state == NULL)
         return;
     for (unsigned i = 0; i < health_state->chunk_count; i++) {
-        for (unsigned k = 0; k < CHUNK_SLOTS; k++)
-            free((void *)(uintptr_t)health_state->chunks[i][k].key.data);
+        for (unsigned k = 0; k < CHUNK_SLOTS; k++) {
+            free(health_state->chunks[i][k].key);
+            free(atomic_load(&health_state->chunks[i][k].detail));
+        }
         free(health_state->chunks[i]);
     }
     for (unsigned i = 0; i < health_state->region_count; i++)
         free((void *)(uintptr_t)health_state->regions[i].data);
     outcomes_free(health_state);
     health_wakeup_close(health_state);
-    table_deinit(&health_state->slots);
+    free(health_state->buckets);
     pthread_mutex_destroy(&health_state->lock);
     free(health_state);
 }
@@ -55,8 +60,8 @@ static bool chunk_add(struct health_state *health_state)
         return false;
     for (unsigned i = CHUNK_SLOTS; i-- > 0;) {
         slots[i].index = health_state->chunk_count * CHUNK_SLOTS + i;
-        slots[i].next_free = health_state->free;
-        health_state->free = &slots[i];
+        slots[i].next = health_state->free;
+        health_state->free = slots[i].index + 1;
     }
     health_state->chunks[health_state->chunk_count++] = slots;
     return true;
@@ -75,6 +80,54 @@ static void count_restricted(struct health_slot *slot, uint32_t share)
 
 /* --- under the lock ----------------------------------------------------------- */
 
+/* The link that points to the key's slot, or the empty link at the end of its bucket. */
+static uint32_t *link_to(const struct health_state *health_state, struct slice key)
+{
+    uint32_t *link =
+        &health_state->buckets[hash_keyed(key) & (health_state->bucket_count - 1)];
+
+    while (*link != 0 && !slice_equal(slot_key(slot_at(health_state, *link - 1)), key))
+        link = &slot_at(health_state, *link - 1)->next;
+    return link;
+}
+
+static struct health_slot *slot_find(const struct health_state *health_state,
+                                     struct slice key)
+{
+    const uint32_t link = health_state->bucket_count == 0 ? 0 : *link_to(health_state, key);
+
+    return link == 0 ? NULL : slot_at(health_state, link - 1);
+}
+
+static bool buckets_grow(struct health_state *health_state)
+{
+    const uint32_t count =
+        health_state->bucket_count == 0 ? CHUNK_SLOTS : 2 * health_state->bucket_count;
+    uint32_t *buckets = calloc(count, sizeof *buckets);
+
+    if (buckets == NULL)
+        return false;
+    for (uint32_t i = 0; i < health_state->chunk_count * CHUNK_SLOTS; i++) {
+        struct health_slot *slot = slot_at(health_state, i);
+        if (slot->key == NULL)
+            continue;
+        uint32_t *bucket = &buckets[hash_keyed(slot_key(slot)) & (count - 1)];
+        slot->next = *bucket;
+        *bucket = i + 1;
+    }
+    free(health_state->buckets);
+    health_state->buckets = buckets;
+    health_state->bucket_count = count;
+    return true;
+}
+
+static bool make_room(struct health_state *health_state)
+{
+    return (health_state->free != 0 || chunk_add(health_state)) &&
+           (health_state->slot_count < health_state->bucket_count ||
+            buckets_grow(health_state));
+}
+
 static struct health_slot *slot_ref(struct health_state *health_state, struct slice key);
 
 static void slot_unref(struct health_state *health_state, struct health_slot *slot)
@@ -85,11 +138,13 @@ static void slot_unref(struct health_state *health_state, struct health_slot *sl
     if (--slot->refs > 0)
         return;
     count_restricted(slot, HEALTH_STATE_ALL);
-    table_remove(&health_state->slots, slot->key);
-    free((void *)(uintptr_t)slot->key.data);
-    slot->key = (struct slice){NULL, 0};
-    slot->next_free = health_state->free;
-    health_state->free = slot;
+    *link_to(health_state, slot_key(slot)) = slot->next;
+    health_state->slot_count--;
+    free(slot->key);
+    slot->key = NULL;
+    slot->key_size = 0;
+    slot->next = health_state->free;
+    health_state->free = slot->index + 1;
     slot_unref(health_state, slot->service);
     slot->service = NULL;
 }
@@ -105,29 +160,34 @@ static struct health_slot *slot_make(struct health_state *health_state, struct s
     if (end != SIZE_MAX &&
         (service = slot_ref(health_state, slice_sub(key, 0, end))) == NULL)
         return NULL;
-    char *copy = slice_to_string(key);
-    struct slice owned = {copy, key.size};
-    if ((health_state->free == NULL && !chunk_add(health_state)) || copy == NULL ||
-        !table_put(&health_state->slots, owned, health_state->free)) {
+    char *copy = key.size <= UINT16_MAX ? slice_to_string(key) : NULL;
+    if (copy == NULL || !make_room(health_state)) {
         slot_unref(health_state, service);
         free(copy);
         return NULL;
     }
-    struct health_slot *slot = health_state->free;
-    health_state->free = slot->next_free;
+    struct health_slot *slot = slot_at(health_state, health_state->free - 1);
+    struct slot_detail *detail = atomic_load(&slot->detail);
+    if (detail != NULL)
+        *detail = (struct slot_detail){0};
+    health_state->free = slot->next;
     *slot = (struct health_slot){.index = slot->index,
                                  .life = slot->life + 1,
                                  .word = HEALTH_STATE_ALL,
                                  .is_route = is_route,
                                  .service = service,
-                                 .key = owned};
+                                 .detail = detail,
+                                 .key = copy,
+                                 .key_size = (uint16_t)key.size};
+    *link_to(health_state, key) = slot->index + 1;
+    health_state->slot_count++;
     outcomes_forget(health_state, slot->index);
     return slot;
 }
 
 static struct health_slot *slot_ref(struct health_state *health_state, struct slice key)
 {
-    struct health_slot *slot = table_get(&health_state->slots, key);
+    struct health_slot *slot = slot_find(health_state, key);
 
     if (slot == NULL)
         slot = slot_make(health_state, key);
@@ -149,7 +209,7 @@ struct health_slot *health_slot_ref(struct health_state *health_state, struct sl
 struct health_slot *health_slot_find(struct health_state *health_state, struct slice key)
 {
     pthread_mutex_lock(&health_state->lock);
-    struct health_slot *slot = table_get(&health_state->slots, key);
+    struct health_slot *slot = slot_find(health_state, key);
     if (slot != NULL)
         slot->refs++;
     pthread_mutex_unlock(&health_state->lock);
@@ -168,7 +228,7 @@ void health_slot_unref(struct health_state *health_state, struct health_slot *sl
 size_t health_slot_count(struct health_state *health_state)
 {
     pthread_mutex_lock(&health_state->lock);
-    size_t count = health_state->slots.count;
+    size_t count = health_state->slot_count;
     pthread_mutex_unlock(&health_state->lock);
     return count;
 }
@@ -211,6 +271,26 @@ uint64_t health_state_region_bit(struct health_state *health_state, struct slice
     return number < HEALTH_STATE_REGIONS ? UINT64_C(1) << number : 0;
 }
 
+/* ---- details ---- */
+
+const struct slot_detail slot_detail_zero;
+
+struct slot_detail *slot_detail_for_write(struct health_slot *slot)
+{
+    static struct slot_detail discarded;
+    struct slot_detail *detail = atomic_load_explicit(&slot->detail, memory_order_acquire);
+
+    if (detail != NULL)
+        return detail;
+    struct slot_detail *fresh = calloc(1, sizeof *fresh);
+    if (fresh == NULL)
+        return &discarded;
+    if (atomic_compare_exchange_strong(&slot->detail, &detail, fresh))
+        return fresh;
+    free(fresh); /* another thread was faster */
+    return detail;
+}
+
 /* ---- published decisions ---- */
 
 static uint64_t load(const _Atomic uint64_t *from)
@@ -246,12 +326,12 @@ void health_slot_publish(struct health_slot *slot, const struct health_decision 
 
     count_restricted(slot, share);
     atomic_store_explicit(&slot->by, (uint8_t)word->by, memory_order_relaxed);
-    store(&slot->verdict, word->verdict);
-    store(&slot->next_ms, word->next_ms);
+    DETAIL_STORE(slot, verdict, word->verdict);
+    DETAIL_STORE(slot, next_ms, word->next_ms);
     if (!word->is_draining)
-        store(&slot->drained_ms, 0);
-    else if (load(&slot->drained_ms) == 0)
-        store(&slot->drained_ms, word->said_ms);
+        DETAIL_STORE(slot, drained_ms, 0);
+    else if (DETAIL_LOAD(slot, drained_ms) == 0)
+        DETAIL_STORE(slot, drained_ms, word->said_ms);
     atomic_store_explicit(&slot->word,
                           share | (word->is_draining ? WORD_DRAINING : 0) |
                               (word->is_panic ? WORD_PANIC : 0) |
@@ -262,17 +342,14 @@ void health_slot_publish(struct health_slot *slot, const struct health_decision 
 void health_slot_publish_remote(struct health_slot *slot, unsigned region, bool is_well)
 {
     const uint64_t bit = region < HEALTH_STATE_REGIONS ? UINT64_C(1) << region : 0;
+    const uint64_t ill_in = DETAIL_LOAD(slot, ill_in);
 
-    if (is_well)
-        atomic_fetch_and_explicit(&slot->ill_in, ~bit, memory_order_relaxed);
-    else
-        atomic_fetch_or_explicit(&slot->ill_in, bit, memory_order_relaxed);
+    DETAIL_STORE(slot, ill_in, is_well ? ill_in & ~bit : ill_in | bit);
 }
 
 bool health_slot_is_well_in(const struct health_slot *slot, unsigned region)
 {
-    return region < HEALTH_STATE_REGIONS &&
-           (atomic_load_explicit(&slot->ill_in, memory_order_relaxed) >> region & 1) == 0;
+    return region < HEALTH_STATE_REGIONS && (DETAIL_LOAD(slot, ill_in) >> region & 1) == 0;
 }
 
 void health_slot_set(struct health_slot *slot, enum health_status state)
@@ -306,7 +383,7 @@ uint32_t health_slot_share(const struct health_slot *slot)
 
 uint64_t health_slot_drained_ms(const struct health_slot *slot)
 {
-    return load(&slot->drained_ms);
+    return DETAIL_LOAD(slot, drained_ms);
 }
 
 bool health_slot_is_panic(const struct health_slot *slot)
@@ -336,8 +413,8 @@ bool health_slot_admit(struct health_slot *slot, const struct health_request *re
     *ret_trial = 0;
     if (share == HEALTH_STATE_ALL)
         return true;
-    if (request->now_ms >= load(&slot->asked_ms) + ASKED_STEP_MS)
-        store(&slot->asked_ms, request->now_ms);
+    if (request->now_ms >= DETAIL_LOAD(slot, asked_ms) + ASKED_STEP_MS)
+        DETAIL_STORE(slot, asked_ms, request->now_ms);
     *ret_trial = health_slot_try(slot, request);
     return *ret_trial != 0 ||
            (share > 0 && rng_below(request->rng, HEALTH_STATE_ALL) < share);
@@ -345,12 +422,12 @@ bool health_slot_admit(struct health_slot *slot, const struct health_request *re
 
 uint64_t health_slot_asked_ms(const struct health_slot *slot)
 {
-    return load(&slot->asked_ms);
+    return DETAIL_LOAD(slot, asked_ms);
 }
 
 uint32_t health_slot_retry_after_s(const struct health_slot *slot, uint64_t now_ms)
 {
-    uint64_t next_ms = load(&slot->next_ms);
+    uint64_t next_ms = DETAIL_LOAD(slot, next_ms);
     uint64_t seconds = next_ms > now_ms ? (next_ms - now_ms + 999) / 1000 : 1;
 
     return seconds > UINT32_MAX ? UINT32_MAX : (uint32_t)seconds;
@@ -358,7 +435,7 @@ uint32_t health_slot_retry_after_s(const struct health_slot *slot, uint64_t now_
 
 uint64_t health_slot_verdict(const struct health_slot *slot)
 {
-    return load(&slot->verdict);
+    return DETAIL_LOAD(slot, verdict);
 }
 
 enum health_state_by health_slot_by(const struct health_slot *slot)
@@ -366,12 +443,33 @@ enum health_state_by health_slot_by(const struct health_slot *slot)
     return (enum health_state_by)atomic_load_explicit(&slot->by, memory_order_relaxed);
 }
 
+void health_slot_note_connect(struct health_slot *endpoint, uint64_t at_ms)
+{
+    const uint32_t last_ms =
+        atomic_load_explicit(&endpoint->connected_ms, memory_order_relaxed);
+
+    if ((uint32_t)at_ms - last_ms >= CONNECTED_STEP_MS)
+        atomic_store_explicit(&endpoint->connected_ms, (uint32_t)at_ms,
+                              memory_order_relaxed);
+}
+
+uint64_t health_slot_take_connect(struct health_slot *endpoint, uint64_t now_ms)
+{
+    if (atomic_load_explicit(&endpoint->connected_ms, memory_order_relaxed) == 0)
+        return 0;
+    const uint32_t at_ms =
+        atomic_exchange_explicit(&endpoint->connected_ms, 0, memory_order_relaxed);
+    const uint32_t age_ms = (uint32_t)now_ms - at_ms;
+
+    return age_ms < now_ms && age_ms <= INT32_MAX ? now_ms - age_ms : 0;
+}
+
 bool health_slot_is_hole(const struct health_slot *slot, uint64_t now_ms)
 {
-    return now_ms < load(&slot->hole_until_ms);
+    return now_ms < DETAIL_LOAD(slot, hole_until_ms);
 }
 
 void health_slot_hole_set(struct health_slot *slot, uint64_t until_ms)
 {
-    store(&slot->hole_until_ms, until_ms);
+    DETAIL_STORE(slot, hole_until_ms, until_ms);
 }

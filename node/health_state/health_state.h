@@ -125,6 +125,9 @@ bool health_slot_result(const struct health_slot *slot, uint64_t number,
 /* When a request last arrived while the slot was restricted, to within 10 ms; 0: never. */
 uint64_t health_slot_asked_ms(const struct health_slot *slot);
 
+/* Returns and clears the time given to health_slot_note_connect(); 0: there is none. */
+uint64_t health_slot_take_connect(struct health_slot *endpoint, uint64_t now_ms);
+
 /* Outcomes of requests to one slot: `good` successes followed by `bad` failures of one
  * client. They are ordered within a worker, but workers are read one after another, so
  * evaluate them only after health_state_collect returns. */
@@ -204,6 +207,9 @@ void health_state_record_with_route(struct health_state_shard *shard,
                                     const struct health_slot *route,
                                     enum health_state_outcome outcome, uint64_t client,
                                     uint64_t now_ms);
+/* Records that the endpoint has accepted a new connection, no earlier than `at_ms`. That
+ * can stand in for a TCP health check. */
+void health_slot_note_connect(struct health_slot *endpoint, uint64_t at_ms);
 /* Records the outcome of a trial of an endpoint or a Service, in addition to
  * health_state_record. Does nothing if `trial` is 0. */
 void health_state_record_trial(struct health_slot *slot, uint64_t trial,

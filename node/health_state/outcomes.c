@@ -201,7 +201,8 @@ static struct slice route_of(const struct health_state *health_state,
 {
     const struct health_slot *route = slot_at(health_state, failure->route);
 
-    return route->refs > 0 && route->life == failure->route_life ? route->key : SLICE("");
+    return route->refs > 0 && route->life == failure->route_life ? slot_key(route)
+                                                                 : SLICE("");
 }
 
 static void look_at_failures(const struct look *look, struct health_state_shard *shard)
@@ -219,7 +220,7 @@ static void look_at_failures(const struct look *look, struct health_state_shard 
             continue;
         const struct health_outcomes news = {
             .slot = slot,
-            .key = slot->key,
+            .key = slot_key(slot),
             .good = take_good(&page->seen[place].good, failure->good),
             .bad = 1,
             .client = failure->client,
@@ -248,7 +249,7 @@ static void look_at_page(const struct look *look, struct page *page, unsigned ch
             continue; /* spares a cache miss on the slot */
         struct health_outcomes news = {
             .slot = slot,
-            .key = slot->key,
+            .key = slot_key(slot),
             .good = take_good(&page->seen[i].good,
                               atomic_load_explicit(&tally->good, memory_order_relaxed)),
             .bad = lost - page->seen[i].lost,

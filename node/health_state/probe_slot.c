@@ -28,13 +28,14 @@ static bool advance(struct health_slot *slot, uint64_t number, unsigned from, un
     uint64_t expected = trial_word(number, from);
 
     return atomic_compare_exchange_strong_explicit(
-        &slot->trial, &expected, trial_word(number, to), memory_order_acq_rel,
-        memory_order_relaxed);
+        &slot_detail_for_write(slot)->trial, &expected, trial_word(number, to),
+        memory_order_acq_rel, memory_order_relaxed);
 }
 
 bool health_slot_withdraw(struct health_slot *slot, uint64_t number)
 {
-    if (!advance(slot, number, PHASE_OFFERED, PHASE_NONE))
+    if (slot_detail(slot) == &slot_detail_zero ||
+        !advance(slot, number, PHASE_OFFERED, PHASE_NONE))
         return false;
     count_offers(slot, UINT32_MAX);
     return true;
@@ -42,14 +43,17 @@ bool health_slot_withdraw(struct health_slot *slot, uint64_t number)
 
 void health_slot_offer(struct health_slot *slot, const struct health_state_trial *trial)
 {
-    uint64_t before = atomic_load_explicit(&slot->trial, memory_order_relaxed);
+    uint64_t before = atomic_load_explicit(&slot_detail(slot)->trial, memory_order_relaxed);
 
     health_slot_withdraw(slot, before >> PHASE_BITS);
-    atomic_store_explicit(&slot->barred, trial->barred, memory_order_relaxed);
-    atomic_store_explicit(&slot->trial_until_ms, trial->until_ms, memory_order_relaxed);
-    atomic_store_explicit(&slot->trial, trial_word(trial->number, PHASE_OFFERED),
-                          memory_order_release);
-    count_offers(slot, 1);
+    atomic_store_explicit(&slot_detail_for_write(slot)->barred, trial->barred,
+                          memory_order_relaxed);
+    atomic_store_explicit(&slot_detail_for_write(slot)->trial_until_ms, trial->until_ms,
+                          memory_order_relaxed);
+    atomic_store_explicit(&slot_detail_for_write(slot)->trial,
+                          trial_word(trial->number, PHASE_OFFERED), memory_order_release);
+    if (slot_detail(slot) != &slot_detail_zero) /* else the offer was lost */
+        count_offers(slot, 1);
 }
 
 bool health_slot_has_trials(const struct health_slot *service)
@@ -59,13 +63,14 @@ bool health_slot_has_trials(const struct health_slot *service)
 
 uint64_t health_slot_try(struct health_slot *slot, const struct health_request *request)
 {
-    uint64_t trial = atomic_load_explicit(&slot->trial, memory_order_acquire);
+    uint64_t trial = atomic_load_explicit(&slot_detail(slot)->trial, memory_order_acquire);
     uint64_t number = trial >> PHASE_BITS;
 
     if (trial != trial_word(number, PHASE_OFFERED) ||
-        request->client == atomic_load_explicit(&slot->barred, memory_order_relaxed) ||
-        request->now_ms >=
-            atomic_load_explicit(&slot->trial_until_ms, memory_order_relaxed) ||
+        request->client ==
+            atomic_load_explicit(&slot_detail(slot)->barred, memory_order_relaxed) ||
+        request->now_ms >= atomic_load_explicit(&slot_detail(slot)->trial_until_ms,
+                                                memory_order_relaxed) ||
         !advance(slot, number, PHASE_OFFERED, PHASE_TAKEN))
         return 0;
     count_offers(slot, UINT32_MAX);
@@ -76,25 +81,28 @@ void health_state_record_trial(struct health_slot *slot, uint64_t trial,
                                enum health_state_outcome outcome, uint64_t client,
                                uint64_t now_ms)
 {
-    if (trial == 0 || atomic_load_explicit(&slot->trial, memory_order_relaxed) !=
-                          trial_word(trial, PHASE_TAKEN))
+    if (trial == 0 ||
+        atomic_load_explicit(&slot_detail(slot)->trial, memory_order_relaxed) !=
+            trial_word(trial, PHASE_TAKEN))
         return;
-    atomic_store_explicit(&slot->trial_client, client, memory_order_relaxed);
-    atomic_store_explicit(&slot->trial_at_ms, now_ms, memory_order_relaxed);
+    atomic_store_explicit(&slot_detail_for_write(slot)->trial_client, client,
+                          memory_order_relaxed);
+    atomic_store_explicit(&slot_detail_for_write(slot)->trial_at_ms, now_ms,
+                          memory_order_relaxed);
     advance(slot, trial, PHASE_TAKEN, PHASE_OVER + outcome);
 }
 
 bool health_slot_result(const struct health_slot *slot, uint64_t number,
                         struct health_state_result *ret_result)
 {
-    uint64_t trial = atomic_load_explicit(&slot->trial, memory_order_acquire);
+    uint64_t trial = atomic_load_explicit(&slot_detail(slot)->trial, memory_order_acquire);
     uint64_t phase = trial - (number << PHASE_BITS);
 
     if (trial >> PHASE_BITS != number || phase < PHASE_OVER)
         return false;
     *ret_result = (struct health_state_result){
         (enum health_state_outcome)(phase - PHASE_OVER),
-        atomic_load_explicit(&slot->trial_client, memory_order_relaxed),
-        atomic_load_explicit(&slot->trial_at_ms, memory_order_relaxed)};
+        atomic_load_explicit(&slot_detail(slot)->trial_client, memory_order_relaxed),
+        atomic_load_explicit(&slot_detail(slot)->trial_at_ms, memory_order_relaxed)};
     return true;
 }

@@ -3,9 +3,6 @@
 
 #include "node/health_state/health_state_internal.h"
 
-#define LOAD(field)         atomic_load_explicit(&(field), memory_order_relaxed)
-#define STORE(field, value) atomic_store_explicit(&(field), value, memory_order_relaxed)
-
 static uint16_t add_capped(uint16_t count, uint32_t more)
 {
     return more > (uint32_t)(UINT16_MAX - count) ? UINT16_MAX : (uint16_t)(count + more);
@@ -16,14 +13,15 @@ void symptom_record_check(struct health_slot *endpoint, enum symptom symptom,
 {
     if (symptom == SYMPTOM_NONE) {
         /* A check that never failed cannot see what the requests fail on, such as TLS. */
-        if (LOAD(endpoint->failed_checks) > 0)
-            STORE(endpoint->failed_connects, 0);
-        STORE(endpoint->failed_checks, 0);
+        if (DETAIL_LOAD(endpoint, failed_checks) > 0)
+            DETAIL_STORE(endpoint, failed_connects, 0);
+        DETAIL_STORE(endpoint, failed_checks, 0);
         return;
     }
-    STORE(endpoint->check_symptom, (uint8_t)symptom);
-    STORE(endpoint->check_failed_ms, now_ms);
-    STORE(endpoint->failed_checks, add_capped(LOAD(endpoint->failed_checks), 1));
+    DETAIL_STORE(endpoint, check_symptom, (uint8_t)symptom);
+    DETAIL_STORE(endpoint, check_failed_ms, now_ms);
+    DETAIL_STORE(endpoint, failed_checks,
+                 add_capped(DETAIL_LOAD(endpoint, failed_checks), 1));
 }
 
 void symptom_record_requests(const struct health_outcomes *news, uint64_t now_ms)
@@ -35,27 +33,27 @@ void symptom_record_requests(const struct health_outcomes *news, uint64_t now_ms
         return;
     /* The outcome of failures without a client is not known. */
     if (news->good > 0 || (news->bad > 0 && news->client != 0 && !is_unreachable)) {
-        STORE(endpoint->failed_connects, 0);
-        if (LOAD(endpoint->check_symptom) == SYMPTOM_CONNECT)
-            STORE(endpoint->failed_checks, 0);
+        DETAIL_STORE(endpoint, failed_connects, 0);
+        if (DETAIL_LOAD(endpoint, check_symptom) == SYMPTOM_CONNECT)
+            DETAIL_STORE(endpoint, failed_checks, 0);
     }
     if (is_unreachable) {
-        STORE(endpoint->connect_failed_ms, now_ms);
-        STORE(endpoint->failed_connects,
-              add_capped(LOAD(endpoint->failed_connects), news->bad));
+        DETAIL_STORE(endpoint, connect_failed_ms, now_ms);
+        DETAIL_STORE(endpoint, failed_connects,
+                     add_capped(DETAIL_LOAD(endpoint, failed_connects), news->bad));
     }
 }
 
 void symptom_record_recovery(struct health_slot *slot, uint64_t now_ms)
 {
-    STORE(slot->recovered_ms, now_ms);
+    DETAIL_STORE(slot, recovered_ms, now_ms);
 }
 
 static bool is_recent(const struct health_slot *endpoint, uint64_t at_ms,
                       uint64_t within_ms, uint64_t now_ms)
 {
-    if (at_ms < LOAD(endpoint->recovered_ms) ||
-        (endpoint->service != NULL && at_ms < LOAD(endpoint->service->recovered_ms)))
+    if (at_ms < DETAIL_LOAD(endpoint, recovered_ms) ||
+        (endpoint->service != NULL && at_ms < DETAIL_LOAD(endpoint->service, recovered_ms)))
         return false;
     return at_ms >= now_ms || now_ms - at_ms <= within_ms;
 }
@@ -63,15 +61,15 @@ static bool is_recent(const struct health_slot *endpoint, uint64_t at_ms,
 enum symptom symptom_of(const struct health_slot *endpoint,
                         const struct symptom_rules *rules, uint64_t now_ms)
 {
-    const enum symptom checked = (enum symptom)LOAD(endpoint->check_symptom);
-    uint32_t checks = LOAD(endpoint->failed_checks),
-             requests = LOAD(endpoint->failed_connects);
+    const enum symptom checked = (enum symptom)DETAIL_LOAD(endpoint, check_symptom);
+    uint32_t checks = DETAIL_LOAD(endpoint, failed_checks),
+             requests = DETAIL_LOAD(endpoint, failed_connects);
 
-    if (checks > 0 &&
-        !is_recent(endpoint, LOAD(endpoint->check_failed_ms), rules->check_ms, now_ms))
+    if (checks > 0 && !is_recent(endpoint, DETAIL_LOAD(endpoint, check_failed_ms),
+                                 rules->check_ms, now_ms))
         checks = 0;
-    if (requests > 0 &&
-        !is_recent(endpoint, LOAD(endpoint->connect_failed_ms), SYMPTOM_REQUEST_MS, now_ms))
+    if (requests > 0 && !is_recent(endpoint, DETAIL_LOAD(endpoint, connect_failed_ms),
+                                   SYMPTOM_REQUEST_MS, now_ms))
         requests = 0;
     if (checks > 0 && (checked == SYMPTOM_CONNECT || checked == SYMPTOM_TLS) &&
         checks + requests >= SYMPTOM_CONNECTS)

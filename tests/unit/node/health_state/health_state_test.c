@@ -2,6 +2,10 @@
  * published decisions and which requests they admit. */
 #include "node/health_state/health_state.h"
 
+#include "node/health_state/failure_run.h"
+#include "node/health_state/health_state_internal.h"
+#include "node/health_state/symptom.h"
+
 #include <pthread.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -226,12 +230,33 @@ static void a_service_is_calm_once_its_restricted_route_is_removed(void **state)
     health_state_free(health_state);
 }
 
+static void a_healthy_slot_has_no_detail_and_a_reused_one_is_cleared(void **state)
+{
+    struct health_state *health_state = health_state_new();
+    struct health_slot *slot = health_slot_ref(health_state, SLICE("a"));
+    (void)state;
+
+    health_slot_set(slot, HEALTH_STATE_UP);
+    health_slot_publish_remote(slot, 1, true);
+    failure_run_record(slot, true, 1, 1000);
+    symptom_record_check(slot, SYMPTOM_NONE, 1000);
+    assert_null(atomic_load(&slot->detail));
+    health_slot_hole_set(slot, 2000);
+    assert_true(health_slot_is_hole(slot, 1000));
+    health_slot_unref(health_state, slot);
+    assert_ptr_equal(health_slot_ref(health_state, SLICE("b")), slot);
+    assert_false(health_slot_is_hole(slot, 1000));
+    health_slot_unref(health_state, slot);
+    health_state_free(health_state);
+}
+
 int main(void)
 {
     rng_init(&chance, 1);
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_key_has_one_slot_that_starts_up),
         cmocka_unit_test(a_slot_given_back_starts_again_as_up),
+        cmocka_unit_test(a_healthy_slot_has_no_detail_and_a_reused_one_is_cleared),
         cmocka_unit_test(slots_do_not_move_while_thousands_are_made),
         cmocka_unit_test(threads_may_take_and_give_back_at_once),
         cmocka_unit_test(an_endpoint_holds_the_slot_of_its_service),
