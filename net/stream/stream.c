@@ -74,6 +74,17 @@ void stream_close(struct stream *stream, stream_close_cb closed)
     uv_close((uv_handle_t *)&stream->timer, on_timer_closed);
 }
 
+void stream_close_with_reset(struct stream *stream)
+{
+    const struct linger at_once = {.l_onoff = 1, .l_linger = 0};
+    uv_os_fd_t fd;
+
+    /* If this fails, the connection is closed normally. */
+    if (stream != NULL && stream->io_open && uv_fileno(&stream->io.handle, &fd) == 0)
+        (void)setsockopt(fd, SOL_SOCKET, SO_LINGER, &at_once, sizeof at_once);
+    stream_close(stream, NULL);
+}
+
 /* --- reporting errors and EOF to the owner --- */
 
 void stream_stop_reading(struct stream *stream)

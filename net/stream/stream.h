@@ -86,6 +86,8 @@ typedef void (*stream_close_cb)(void *owner);
 /* Drops the queued data. `closed` (may be NULL) is the last callback and runs in a later
  * loop iteration. A second call is ignored, and so is its callback. Accepts NULL. */
 void stream_close(struct stream *stream, stream_close_cb closed);
+/* Like stream_close(), but resets a TCP connection, which leaves no socket in TIME_WAIT. */
+void stream_close_with_reset(struct stream *stream);
 /* Like stream_end(), then discards input until the peer ends, and closes. It waits
  * `linger_ms`, and repeats the wait as long as the queue shrinks. No other callback
  * runs. */

@@ -2,22 +2,25 @@
  * kept connection would not show whether the endpoint accepts new ones.
  *
  * An HTTP check is decided by the status, so the body is not read and a redirect is not
- * followed. The connection is closed normally rather than reset, which some servers log as
- * an error. The price is a port in TIME_WAIT for a minute after each check. */
+ * followed. By default the connection is closed normally rather than reset, which some
+ * servers log as an error. The price is a port in TIME_WAIT for a minute after each check.
+ */
 #include "node/health/check.h"
 
 #include "base/hash.h"
+#include "base/pack.h"
 #include "base/time.h"
 #include "http/proxy_protocol_header.h"
 #include "model/formats/units.h"
 #include "net/http/http_exchange.h"
 #include "net/stream/stream.h"
+#include "net/tls/tls_upstream.h"
 #include "node/health/grpc_health.h"
-#include "node/health_state/symptom.h"
 #include "node/runtime_config/endpoint_name.h"
 
 #include <errno.h>
 #include <stdlib.h>
+#include <sys/eventfd.h>
 #include <unistd.h>
 
 #define PLAIN_TARGETS 4096
@@ -44,7 +47,8 @@ struct check {
     char authority[ENDPOINT_NAME_AUTHORITY_SIZE]; /* the configured name, and the port */
     struct stream *stream;
     struct http_exchange exchange;
-    bool has_connected, has_tried_h2c;
+    enum symptom *symptom; /* borrowed; NULL: it is recorded for the endpoint */
+    bool has_connected, has_tried_h2c, resets;
     bool omits_header;          /* the PROXY header */
     struct error first_failure; /* before `omits_header` was switched */
     struct error early_failure; /* found inside check_start, and reported by the timer */
@@ -54,12 +58,20 @@ static enum result connect_to_endpoint(struct check *check, struct error *err);
 
 /* ---- the result ---- */
 
+static void close_stream(struct check *check)
+{
+    if (check->resets)
+        stream_close_with_reset(check->stream);
+    else
+        stream_close(check->stream, NULL);
+}
+
 void check_cancel(struct check *check)
 {
     if (check == NULL)
         return;
     loop_stop_timer(check->loop, &check->timer);
-    stream_close(check->stream, NULL);
+    close_stream(check);
     http_exchange_deinit(&check->exchange);
     runtime_config_unref(check->runtime);
     free(check);
@@ -116,7 +128,7 @@ static bool is_misunderstood(const struct check *check)
 
 static enum result reconnect(struct check *check, struct error *err)
 {
-    stream_close(check->stream, NULL);
+    close_stream(check);
     check->stream = NULL;
     http_exchange_deinit(&check->exchange);
     check->exchange = (struct http_exchange){0};
@@ -184,7 +196,9 @@ static void report(struct check *check, struct error err)
     void *owner = check->owner;
     const enum check_result result = result_of(check, &err);
 
-    if (check->endpoint->health_state != NULL && result != CHECK_RESULT_VOID)
+    if (check->symptom != NULL)
+        *check->symptom = symptom_of_check(check, &err);
+    else if (check->endpoint->health_state != NULL && result != CHECK_RESULT_VOID)
         symptom_record_check(check->endpoint->health_state, symptom_of_check(check, &err),
                              time_monotonic_ms());
     check_cancel(check);
@@ -416,10 +430,11 @@ static enum result connect_to_endpoint(struct check *check, struct error *err)
                           &events, check, &check->stream, err);
 }
 
-/* A node that has run out of descriptors must not blame the endpoint. */
+/* A node that has run out of descriptors must not blame the endpoint. An eventfd is much
+ * cheaper to create than a socket. */
 static bool has_free_descriptor(void)
 {
-    const int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    const int fd = eventfd(0, EFD_CLOEXEC);
 
     if (fd < 0)
         return errno != EMFILE && errno != ENFILE;
@@ -430,6 +445,16 @@ static bool has_free_descriptor(void)
 void check_limit_connect(struct check *check, uint32_t connect_ms)
 {
     check->connect_ms = connect_ms;
+}
+
+void check_redirect_symptom(struct check *check, enum symptom *ret_symptom)
+{
+    check->symptom = ret_symptom;
+}
+
+void check_close_with_reset(struct check *check)
+{
+    check->resets = true;
 }
 
 struct check *check_start(struct loop *loop, struct runtime_config *runtime,
@@ -464,4 +489,48 @@ struct check *check_start(struct loop *loop, struct runtime_config *runtime,
         loop_start_timer(loop, &check->timer, 0);
     }
     return check;
+}
+
+/* ---- comparing checks ---- */
+
+bool check_is_plain_connect(const struct target_service *service,
+                            const struct target_endpoint *endpoint)
+{
+    const struct target_health_settings *watch = service->watch;
+
+    return only_connects(watch) && (watch->port == 0 || watch->port == endpoint->port);
+}
+
+bool check_uses_tls(const struct target_service *service)
+{
+    return tls_of(service) != NULL;
+}
+
+/* It must cover every setting that this file reads. */
+void check_identity(const struct target_service *service,
+                    const struct target_endpoint *endpoint, struct buffer *out)
+{
+    const struct target_health_settings *watch = service->watch;
+    const uint16_t port = watch->port != 0 ? watch->port : endpoint->port;
+
+    pack_text(out, endpoint->host);
+    pack_u64(out, port);
+    pack_u64(out, port != endpoint->port);
+    pack_u64(out, watch->type);
+    pack_u64(out, watch->interval_ms);
+    pack_u64(out, watch->is_interval_set);
+    pack_u64(out, watch->timeout_ms);
+    pack_u64(out, service->tls != NULL); /* these two decide the symptom */
+    pack_u64(out, service->check_tls != NULL);
+    if (only_connects(watch))
+        return;
+    pack_u64(out, check_uses_tls(service) ? tls_upstream_key(tls_of(service)) : 0);
+    pack_u64(out, service->protocol);
+    pack_u64(out, service->proxy_protocol_version);
+    pack_text(out, endpoint_name_of_server(endpoint));
+    pack_text(out, watch->host);
+    pack_text(out, watch->method);
+    pack_text(out, watch->path);
+    for (uint32_t i = 0; i < watch->expect_count; i++)
+        pack_u64(out, watch->expect[i]);
 }

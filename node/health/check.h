@@ -6,6 +6,7 @@
 #define GW_NODE_HEALTH_CHECK_H
 
 #include "net/socket/loop.h"
+#include "node/health_state/symptom.h"
 #include "node/runtime_config/runtime_config.h"
 
 struct check;
@@ -31,7 +32,21 @@ struct check *check_start(struct loop *loop, struct runtime_config *runtime,
 /* Lets the check fail early if it has not connected within `connect_ms`; 0: no such limit.
  */
 void check_limit_connect(struct check *check, uint32_t connect_ms);
+/* Writes the symptom to *ret_symptom before `done` runs, instead of recording it for the
+ * endpoint. */
+void check_redirect_symptom(struct check *check, enum symptom *ret_symptom);
+/* Makes the check reset its connection, which leaves no socket in TIME_WAIT. */
+void check_close_with_reset(struct check *check);
 /* After this, `done` is not called. Accepts NULL. */
 void check_cancel(struct check *check);
+
+/* Appends bytes that are equal for two endpoints only if their checks send the same thing
+ * to the same address, at the same times, and evaluate the response alike. */
+void check_identity(const struct target_service *service,
+                    const struct target_endpoint *endpoint, struct buffer *out);
+/* Whether the check only connects, to the port that requests go to. */
+bool check_is_plain_connect(const struct target_service *service,
+                            const struct target_endpoint *endpoint);
+bool check_uses_tls(const struct target_service *service);
 
 #endif

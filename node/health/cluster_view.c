@@ -149,6 +149,8 @@ static void follow_format(struct health *health, uint64_t format)
     health->has_format = format >= VERDICTS_FORMAT;
     if (health->observer != NULL)
         observer_configured(health->observer);
+    if (health->scheduler != NULL)
+        scheduler_follow_nodes(health);
     arbiter_revise(health->arbiter);
 }
 
@@ -228,7 +230,7 @@ bool cluster_view_is_prober(const struct health *health, struct slice name,
     uint64_t ours = hash_stable_seeded(name, health->options.node);
     uint32_t before = 0;
 
-    for (size_t i = 0; i < health->node_count; i++) {
+    for (size_t i = 0; i < health->node_count && before < probers; i++) {
         const struct health_node *node = &health->nodes[i];
         before += !node->is_witness && node->id != health->options.node &&
                   strcmp(node->region, health->region) == 0 &&

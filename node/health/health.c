@@ -126,7 +126,7 @@ static void follow_snapshot(struct health *health)
         health->observer = NULL;
     }
     if (health->observer != NULL) {
-        observer_configured(health->observer);
+        observer_routes_configured(health->observer);
     } else if (!health->is_witness && region.size < sizeof health->region) {
         struct observer_hooks hooks = observer_io_hooks;
         hooks.owner = health;
@@ -146,11 +146,22 @@ static void follow_snapshot(struct health *health)
     scheduler_follow(health);
 }
 
+static void on_service_changed(void *context, const struct target_service *before,
+                               const struct target_service *after)
+{
+    struct health *health = context;
+
+    health_metrics_service(health, before, after);
+    if (health->observer != NULL && before != NULL)
+        observer_service_configured(health->observer, before->name);
+}
+
 static void take_snapshot(struct health *health, struct runtime_config *runtime)
 {
     struct runtime_config *old = health->runtime;
 
     health->runtime = runtime;
+    runtime_config_diff_services(old, runtime, on_service_changed, health);
     follow_snapshot(health);
     runtime_config_unref(old);
 }
@@ -178,6 +189,7 @@ static void take_view(struct health *health, const struct order *order)
     time = health_time(health);
     if (health->observer != NULL)
         observer_led(health->observer, health->leader, health->term, &time);
+    scheduler_follow_nodes(health);
     if (was_witness != health->is_witness && health->runtime != NULL)
         follow_snapshot(health);
 }

@@ -10,6 +10,7 @@
  *   cluster_view.c  replicated state: breaker records, members, leader, log time
  *   observer_io.c   the health state and probes
  *   scheduler.c     periodic health checks
+ *   check_queue.c   the pace of those that are due
  *   check.c         one health check; grpc_health.c has the gRPC messages
  *   report.c        votes to the leader
  *   leader.c        the arbiter's proposals

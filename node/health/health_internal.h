@@ -100,8 +100,12 @@ struct health {
 
     struct scheduler *scheduler;
     struct quotas *quotas; /* NULL: this node has no workers to count with */
-    uint64_t checks, checks_failed, checks_late; /* periodic checks; late: had to queue */
+    uint64_t checks, checks_failed, checks_late, checks_skipped; /* periodic checks */
     uint64_t figures_ms;
+    struct {
+        size_t count;                 /* of Services and endpoints */
+        uint64_t services, endpoints; /* sums of the hashes of their names */
+    } configured;
     uint64_t figures_names; /* sum of the hashes of keys with a series; 0: too many */
 };
 
@@ -138,8 +142,12 @@ void observer_io_probes(struct health *health); /* passes probe outcomes to the 
 /* scheduler.c */
 bool scheduler_open(struct health *health);
 void scheduler_close(struct health *health);
-/* The runtime config or the set of nodes has changed. */
+/* The runtime config has changed. */
 void scheduler_follow(struct health *health);
+/* The nodes, their liveness or the stored format may have changed. */
+void scheduler_follow_nodes(struct health *health);
+/* The number of distinct checks, including those that other nodes run. */
+size_t scheduler_check_count(const struct health *health);
 
 /* report.c */
 /* Takes `forwarded`. */
@@ -162,6 +170,9 @@ struct figure { /* the series of one key; zeroed at first */
 void health_metrics_state(struct health *health, struct slice key,
                           const struct breaker *breaker, struct figure *figure);
 void health_metrics_tick(struct health *health, uint64_t now_ms);
+/* A Service has changed. Either version may be NULL. */
+void health_metrics_service(struct health *health, const struct target_service *before,
+                            const struct target_service *after);
 /* If the runtime config has other Services or endpoints, hides all state series; the
  * records must then be passed on again. True: call health_metrics_calm afterwards, for the
  * keys without a record. */

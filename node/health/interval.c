@@ -16,6 +16,12 @@ uint64_t interval_next_ms(struct rng *rng, uint64_t interval_ms, uint64_t took_m
     return next_ms > took_ms + rest_ms ? next_ms - took_ms : rest_ms;
 }
 
+/* After an older proof, the pause between checks would extend the interval. */
+bool interval_is_proved(uint64_t interval_ms, uint64_t proof_ms, uint64_t now_ms)
+{
+    return proof_ms != 0 && now_ms + 2 * (interval_ms / REST_PART) < proof_ms + interval_ms;
+}
+
 void interval_streak_add(struct interval_streak *streak, bool is_well, uint32_t fall,
                          uint32_t rise)
 {

@@ -12,6 +12,11 @@
 uint64_t interval_next_ms(struct rng *rng, uint64_t interval_ms, uint64_t took_ms,
                           bool is_alone);
 
+/* Whether traffic that did the same as a check at `proof_ms` (0: never) replaces the check
+ * that is due now. The next interval then runs from `proof_ms`, so a failure is found as
+ * soon as without traffic. */
+bool interval_is_proved(uint64_t interval_ms, uint64_t proof_ms, uint64_t now_ms);
+
 struct interval_streak {
     uint32_t passed, failed; /* in a row */
     bool has_fallen;

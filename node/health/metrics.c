@@ -108,22 +108,38 @@ static bool has_series(const struct runtime_config *runtime,
     return endpoint->dns.size == 0 && runtime_config_settings(runtime)->endpoint_label;
 }
 
+/* `sign` is 1 or UINT64_MAX, which subtracts. */
+static void add_names(struct health *health, const struct target_service *service,
+                      uint64_t sign)
+{
+    if (service == NULL)
+        return;
+    health->configured.count += sign * (1 + service->endpoint_count);
+    health->configured.services += sign * hash_stable(service->name);
+    for (uint32_t i = 0; i < service->endpoint_count; i++) {
+        const struct target_endpoint *endpoint = &service->endpoints[i];
+        if (endpoint->dns.size == 0)
+            health->configured.endpoints +=
+                sign * (endpoint->id ^ hash_stable(endpoint->name));
+    }
+}
+
+void health_metrics_service(struct health *health, const struct target_service *before,
+                            const struct target_service *after)
+{
+    add_names(health, before, UINT64_MAX);
+    add_names(health, after, 1);
+}
+
 bool health_metrics_forget(struct health *health)
 {
     const struct runtime_config *runtime = health->runtime;
-    uint64_t names = hash_stable(runtime_config_node_region(runtime));
-    size_t count = runtime_config_service_count(runtime);
+    uint64_t names =
+        hash_stable(runtime_config_node_region(runtime)) + health->configured.services;
 
-    for (uint32_t i = 0;
-         i < runtime_config_service_count(runtime) && count <= CLOSED_SERIES_MAX; i++) {
-        const struct target_service *service = runtime_config_service_at(runtime, i);
-        names += hash_stable(service->name);
-        count += service->endpoint_count;
-        for (uint32_t k = 0; k < service->endpoint_count; k++)
-            if (has_series(runtime, &service->endpoints[k]))
-                names += service->endpoints[k].id ^ hash_stable(service->endpoints[k].name);
-    }
-    if (count > CLOSED_SERIES_MAX)
+    if (runtime_config_settings(runtime)->endpoint_label)
+        names += health->configured.endpoints;
+    if (health->configured.count > CLOSED_SERIES_MAX)
         names = 0;
     if (names == health->figures_names)
         return false;
@@ -182,6 +198,14 @@ void health_metrics_tick(struct health *health, uint64_t now_ms)
         health, "gw_health_checks_late_total",
         "Periodic health checks delayed by other checks or by a lack of file descriptors.",
         health->checks_late);
+    count(health, "gw_health_checks_skipped_total",
+          "Periodic TCP checks skipped because a request had just opened a connection.",
+          health->checks_skipped);
+    metric_set(metrics_gauge(
+                   health->options.metrics, "gw_health_checks_configured",
+                   "Distinct periodic health checks, including those that other nodes run.",
+                   (struct slice){NULL, 0}, -1),
+               scheduler_check_count(health));
     if (health->observer != NULL) {
         struct observer_counters seen = observer_counters(health->observer);
         count(health, "gw_breaker_votes_total",

@@ -30,6 +30,7 @@ struct observer *observer_new(const struct observer_hooks *hooks, uint64_t node,
     table_init(&observer->keys);
     list_init(&observer->services);
     list_init(&observer->endpoints);
+    list_init(&observer->routes);
     list_init(&observer->telling);
     list_init(&observer->paths);
     return observer;
@@ -62,6 +63,7 @@ void observed_drop(struct observer *observer, struct observed *observed)
     table_remove(&observer->keys, observed->name);
     list_remove(&observed->link);
     list_remove(&observed->sibling);
+    list_remove(&observed->route_link);
     list_remove(&observed->telling);
     free(observed->record);
     free(observed);
@@ -138,6 +140,8 @@ static struct observed *make(struct observer *observer, struct slice name,
     if (service != NULL) {
         list_append(observed->is_route ? &service->routes : &service->endpoints,
                     &observed->sibling);
+        if (observed->is_route)
+            list_append(&observer->routes, &observed->route_link);
         service->route_count += observed->is_route;
         observer->route_count += observed->is_route;
     }
@@ -159,17 +163,41 @@ struct observed *observed_get(struct observer *observer, struct slice name)
     return make(observer, name, service);
 }
 
+/* Returns false if the key was dropped. */
+static bool reconfigure(struct observer *observer, struct observed *observed)
+{
+    if (configure(observer, observed))
+        return true;
+    observed_drop(observer, observed);
+    return false;
+}
+
+void observer_service_configured(struct observer *observer, struct slice name)
+{
+    struct observed *service = observed_find(observer, name);
+
+    if (service == NULL || !reconfigure(observer, service))
+        return;
+    list_each (&service->endpoints, link)
+        reconfigure(observer, container_of(link, struct observed, sibling));
+}
+
+void observer_routes_configured(struct observer *observer)
+{
+    list_each (&observer->routes, link)
+        reconfigure(observer, container_of(link, struct observed, route_link));
+    if (observer->path != NULL)
+        reconfigure(observer, observer->path);
+}
+
 void observer_configured(struct observer *observer)
 {
     struct list_link *const lists[] = {&observer->services, &observer->endpoints,
                                        &observer->paths};
 
     for (size_t i = 0; i < 3; i++) {
-        list_each (lists[i], link) {
-            struct observed *observed = container_of(link, struct observed, link);
-            if (!configure(observer, observed))
-                observed_drop(observer, observed);
-        }
+        list_each (lists[i], link)
+            reconfigure(observer, container_of(link, struct observed, link));
     }
 }
 

@@ -109,6 +109,11 @@ void observer_free(struct observer *observer);
 void observer_set_rate(struct observer *observer, struct rate rate);
 /* Call after a configuration change. Drops the keys that no longer exist. */
 void observer_configured(struct observer *observer);
+/* The same in parts, which skip the keys of unchanged Services. Call the first for each
+ * Service that has changed or was deleted, and then the second, which covers the keys of
+ * routes and the egress breaker. */
+void observer_service_configured(struct observer *observer, struct slice name);
+void observer_routes_configured(struct observer *observer);
 /* Sets the current leader and term; 0: no leader. Idempotent. */
 void observer_led(struct observer *observer, uint64_t leader, uint64_t term,
                   const struct observer_time *time);

@@ -66,14 +66,15 @@ struct survey {
 
 /* A Service, an endpoint or a route of a Service. */
 struct observed {
-    struct list_link link;      /* observer->services, else ->endpoints */
-    struct list_link sibling;   /* endpoint, route: of its Service */
-    struct list_link endpoints; /* Service: those that are known */
-    struct list_link routes;    /* the same */
-    struct list_link telling;   /* observer->telling */
-    struct observed *service;   /* endpoint, route: its Service */
-    struct slice key, name;     /* with and without region, one text behind this struct */
-    uint64_t order;             /* message_order of the key */
+    struct list_link link;       /* observer->services, else ->endpoints */
+    struct list_link sibling;    /* endpoint, route: of its Service */
+    struct list_link endpoints;  /* Service: those that are known */
+    struct list_link routes;     /* the same */
+    struct list_link route_link; /* route: observer->routes */
+    struct list_link telling;    /* observer->telling */
+    struct observed *service;    /* endpoint, route: its Service */
+    struct slice key, name;      /* with and without region, one text behind this struct */
+    uint64_t order;              /* message_order of the key */
     void *tag;
     struct observer_service config;
 
@@ -162,7 +163,7 @@ struct observer {
     char region[64];
     struct rng rng;
     struct table keys; /* by name */
-    struct list_link services, endpoints, telling;
+    struct list_link services, endpoints, routes, telling;
     struct list_link paths; /* holds `path`, or is empty */
     struct observed *path;  /* the egress key (observer_egress.c); or NULL */
     enum egress_probe_set egress_probe_set; /* while it is out */

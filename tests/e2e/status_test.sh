@@ -147,12 +147,12 @@ says "says that the Listener is not open" 'closed: the listener is not open'
 gw 1 -q --yes delete listener secure && gw 1 -q --yes delete route mutual
 check "certificates that no client needs are no outage" wait_until 15 is_calm
 
-# Monitoring: more checks than a node may begin in a second, and more series than it may keep.
+# Monitoring: more TLS checks than a node may begin in a second, and more series than it may keep.
 endpoints=$(for i in $(seq 250); do echo "{name: e$i, address: \"127.0.1.$i:${dead[0]}\"},"; done | tr -d '\n')
 cluster() { object Cluster story "{telemetry: {metrics: {maxSeries: $1}}}"; }
 cluster 1000 | apply 1 --wait all >/dev/null
 for i in 1 2 3; do
-    object Service "large$i" "{health: {interval: 100ms, fall: 100}, endpoints: [$endpoints]}"
+    object Service "large$i" "{health: {type: https, path: /$i, interval: 100ms, fall: 100}, endpoints: [$endpoints]}"
 done | apply 1 >/dev/null
 check "every node reports late checks" wait_until 20 all_report checks_late health-checks
 check "and dropped series, although the metrics are full" wait_until 15 all_report metric_series_dropped metrics

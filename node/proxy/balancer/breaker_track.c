@@ -185,6 +185,9 @@ void breaker_track_responded(struct exchange *exchange, unsigned status)
     if (exchange_is_relayed_out(exchange)) /* the other gateway records it */
         return;
     record(exchange, exchange->endpoint_index, outcome);
+    if (!exchange->was_reused)
+        health_slot_note_connect(target->endpoints[exchange->endpoint_index].health_state,
+                                 exchange->attempt_ms);
     if (has_trial(exchange))
         record_trials(exchange, outcome);
 }

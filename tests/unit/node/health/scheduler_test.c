@@ -415,6 +415,168 @@ static void panic_is_judged_on_the_endpoints_of_the_own_region(void **state)
     assert_true(health_slot_is_panic(service_named("shop")->health_state));
 }
 
+/* ---- sharing ---- */
+
+static bool is_up(const char *name)
+{
+    return health_slot_state(service_named(name)->endpoints[0].health_state) ==
+           HEALTH_STATE_UP;
+}
+
+static void change_to(struct runtime_config *next)
+{
+    nodes[0].runtime = next;
+    observer_configured(nodes[0].observer);
+    scheduler_follow(&nodes[0]);
+    runtime_config_unref(runtime);
+    runtime = next;
+}
+
+static void services_share_a_check_and_keep_their_own_fall(void **state)
+{
+    (void)state;
+    one.status = 503;
+    start(1,
+          compiled(&options,
+                   SERVICE("shop", EJECTS_ALL "health: {path: /, fall: 1, " OFTEN "}")
+                       SERVICE("bank", EJECTS_ALL "health: {path: /, fall: 3, " OFTEN "}"),
+                   one.port, one.port));
+    assert_false(next_check_passes());
+    assert_false(is_up("shop"));
+    assert_false(next_check_passes());
+    assert_true(is_up("bank"));
+    assert_false(next_check_passes());
+    assert_false(is_up("bank"));
+    assert_int_equal(one.visits, 3);
+}
+
+static void checks_that_differ_in_any_setting_are_not_shared(void **state)
+{
+    static const char *const others[] = {"health: {path: /other}",
+                                         "health: {path: /, host: h}",
+                                         "health: {path: /, method: HEAD}",
+                                         "health: {path: /, port: 9}",
+                                         "health: {path: /, expect: [204]}",
+                                         "health: {path: /, type: tcp}",
+                                         "health: {path: /, interval: 3s}",
+                                         "health: {path: /, timeout: 3s}",
+                                         "health: {path: /}, tls: {}",
+                                         "health: {path: /}, protocol: h2",
+                                         "health: {path: /}, proxyProtocol: v2"};
+    (void)state;
+
+    start(1, compiled(&options,
+                      SERVICE("shop", "health: {path: /}")
+                          SERVICE("bank", "health: {path: /, rise: 9}"),
+                      one.port, one.port));
+    assert_int_equal(scheduler_check_count(&nodes[0]), 1);
+    for (size_t i = 0; i < sizeof others / sizeof *others; i++) {
+        change_to(compiled(&options,
+                           SERVICE("shop", "health: {path: /}") SERVICE("bank", "%s"),
+                           one.port, one.port, others[i]));
+        assert_int_equal(scheduler_check_count(&nodes[0]), 2);
+    }
+    change_to(compiled(&options, SERVICE("shop", "health: {type: none}"), one.port));
+    assert_int_equal(scheduler_check_count(&nodes[0]), 0);
+}
+
+static void a_change_of_a_service_keeps_its_failure_count(void **state)
+{
+    (void)state;
+    one.status = 503;
+    start(1, compiled(&options,
+                      SERVICE("bank", "health: {path: /, fall: 9, " OFTEN "}") SERVICE(
+                          "shop", EJECTS_ALL "health: {path: /, fall: 9, " OFTEN "}"),
+                      one.port, one.port));
+    assert_false(next_check_passes());
+    change_to(compiled(&options,
+                       SERVICE("shop", EJECTS_ALL "health: {path: /, fall: 2, " OFTEN "}"),
+                       one.port));
+    assert_false(next_check_passes());
+    assert_false(is_up("shop"));
+}
+
+static void a_fault_point_affects_one_service_of_a_shared_check(void **state)
+{
+    (void)state;
+    start(1,
+          compiled(&options,
+                   SERVICE("bank", EJECTS_ALL "health: {path: /, fall: 1, " OFTEN "}")
+                       SERVICE("shop", EJECTS_ALL "health: {path: /, fall: 1, " OFTEN "}"),
+                   one.port, one.port));
+    health_slot_hole_set(service_named("bank")->endpoints[0].health_state, UINT64_MAX);
+    next_check_passes();
+    assert_false(is_up("bank"));
+    assert_true(is_up("shop"));
+}
+
+static uint64_t turn_with_new_connection(void)
+{
+    health_slot_note_connect(service_named("shop")->endpoints[0].health_state,
+                             time_monotonic_ms());
+    return turn();
+}
+
+static void a_new_connection_replaces_a_tcp_check(void **state)
+{
+    (void)state;
+    start(1, compiled(&options, SERVICE("shop", "health: {" OFTEN "}"), one.port));
+    eventually((turn_with_new_connection(), nodes[0].checks_skipped >= 3));
+    assert_true(next_check_passes()); /* checks resume when the traffic ends */
+}
+
+static void a_new_connection_replaces_no_other_check(void **state)
+{
+    (void)state;
+    start(1, compiled(&options, SERVICE("shop", "health: {path: /, " OFTEN "}"), one.port));
+    eventually(turn_with_new_connection() >= 3);
+    change_to(compiled(&options, SERVICE("shop", "health: {port: %u, " OFTEN "}"), one.port,
+                       two.port));
+    eventually(turn_with_new_connection() >= 6);
+    assert_int_equal(nodes[0].checks_skipped, 0);
+}
+
+static unsigned count_checking_nodes(void)
+{
+    unsigned checking = 0;
+
+    for (size_t i = 0; i < NODES; i++)
+        nodes[i].checks = 0;
+    eventually(turn() >= 8);
+    for (size_t i = 0; i < NODES; i++)
+        checking += nodes[i].checks > 0;
+    return checking;
+}
+
+static void from_format_7_a_shared_check_has_one_set_of_probers(void **state)
+{
+    (void)state;
+#define PROBED(name) SERVICE(name, "health: {probers: 1, " OFTEN "}")
+    start(NODES, compiled(&options, PROBED("a") PROBED("b") PROBED("c") PROBED("d"),
+                          one.port, one.port, one.port, one.port));
+    for (size_t i = 0; i < NODES; i++) {
+        nodes[i].format = 7;
+        scheduler_follow_nodes(&nodes[i]);
+    }
+    assert_int_equal(count_checking_nodes(), 1);
+}
+
+static void another_node_takes_over_from_a_silent_prober(void **state)
+{
+    size_t prober = 0;
+    (void)state;
+
+    start(NODES, compiled(&options, PROBED("shop"), one.port));
+    assert_int_equal(count_checking_nodes(), 1);
+    while (nodes[prober].checks == 0)
+        prober++;
+    for (size_t i = 0; i < NODES; i++) {
+        nodes[i].nodes[prober].seen_ms = 0;
+        scheduler_follow_nodes(&nodes[i]);
+    }
+    assert_int_equal(count_checking_nodes(), 2); /* the silent one still counts itself */
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
@@ -432,6 +594,14 @@ int main(void)
         TEST(an_endpoint_is_down_after_so_many_failures_in_a_row),
         TEST(and_up_after_so_many_successes),
         TEST(a_slow_health_page_does_not_count_while_requests_succeed),
+        TEST(services_share_a_check_and_keep_their_own_fall),
+        TEST(checks_that_differ_in_any_setting_are_not_shared),
+        TEST(a_change_of_a_service_keeps_its_failure_count),
+        TEST(a_fault_point_affects_one_service_of_a_shared_check),
+        TEST(a_new_connection_replaces_a_tcp_check),
+        TEST(a_new_connection_replaces_no_other_check),
+        TEST(from_format_7_a_shared_check_has_one_set_of_probers),
+        TEST(another_node_takes_over_from_a_silent_prober),
         TEST(with_too_few_endpoints_left_there_is_a_panic),
         TEST(panic_is_judged_on_the_endpoints_of_the_own_region),
     };

@@ -585,6 +585,20 @@ static void a_service_that_is_deleted_lets_go(void **state)
     assert_int_equal(tag_of(c, "shop")->refs, 0);
 }
 
+static void a_change_revisits_only_the_keys_of_its_service(void **state)
+{
+    struct cast *c = *state;
+
+    fails(c, ONE);
+    turn(c);
+    snprintf(c->gone, sizeof c->gone, ONE);
+    observer_service_configured(c->observer, SLICE("other"));
+    observer_routes_configured(c->observer);
+    assert_int_equal(tag_of(c, ONE)->refs, 1);
+    observer_service_configured(c->observer, SLICE("shop"));
+    assert_int_equal(tag_of(c, ONE)->refs, 0);
+}
+
 static void keys_go_in_an_order_that_all_nodes_share(void **state)
 {
     struct cast *c = *state;
@@ -670,6 +684,7 @@ int main(void)
         TEST(a_drained_endpoint_is_not_the_better_half),
         TEST(a_quiet_key_is_forgotten),
         TEST(a_service_that_is_deleted_lets_go),
+        TEST(a_change_revisits_only_the_keys_of_its_service),
         TEST(keys_go_in_an_order_that_all_nodes_share),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
