@@ -8,6 +8,7 @@
 #include "base/log_queue.h"
 #include "net/tls/tls_alloc_cache.h"
 #include "node/data_dir_owner.h"
+#include "node/io_backend.h"
 #include "node/node.h"
 #include "node/sandbox.h"
 
@@ -138,6 +139,10 @@ static int run(struct node *node, struct error *err)
         bootstrap_finish(&node->bootstrap);
         return 0;
     }
+    /* Before the hot restart, so that a failure does not disturb the old process. */
+    if (io_backend_choose((enum settings_io)node->settings.document.io,
+                          &node->worker_pool.io, err) != GW_OK)
+        return 1;
     if (node->inherited_fd >= 0 &&
         hot_restart_take(node->inherited_fd, &node->kept, &node->kept_count, err) != GW_OK)
         return 1;

@@ -57,18 +57,26 @@ static void drop_capabilities(void)
 #define LOAD(field)  BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, field))
 #define REFUSAL      BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ERRNO | EPERM)
 #define REFUSE(call) BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_##call, 0, 1), REFUSAL
+/* Leaves the number of the system call in the accumulator. */
+#define LOAD_NATIVE_CALL                                                          \
+    LOAD(arch), BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, ARCHITECTURE, 1, 0), REFUSAL, \
+        LOAD(nr), BPF_JUMP(BPF_JMP | BPF_JGE | BPF_K, X32_CALLS, 0, 1), REFUSAL
+
+static void add_filter(struct sock_filter *steps, unsigned short count)
+{
+    const struct sock_fprog filter = {count, steps};
+
+    /* Without the flag, kernels before 5.16 slow a filtered process down against Spectre.
+     */
+    syscall(SYS_seccomp, SECCOMP_SET_MODE_FILTER, SECCOMP_FILTER_FLAG_SPEC_ALLOW, &filter);
+}
 
 /* Denies system calls that reach into other processes or the kernel, or that change the
  * process's view of the machine. */
 static void filter_calls(void)
 {
     struct sock_filter steps[] = {
-        LOAD(arch),
-        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, ARCHITECTURE, 1, 0),
-        REFUSAL,
-        LOAD(nr),
-        BPF_JUMP(BPF_JMP | BPF_JGE | BPF_K, X32_CALLS, 0, 1),
-        REFUSAL,
+        LOAD_NATIVE_CALL,
 #ifndef GW_SANITIZED /* LeakSanitizer uses it to stop threads */
         REFUSE(ptrace),
 #endif
@@ -101,13 +109,26 @@ static void filter_calls(void)
         REFUSE(open_by_handle_at),
         BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW),
     };
-    const struct sock_fprog filter = {sizeof steps / sizeof steps[0], steps};
 
-    /* Without the flag, kernels before 5.16 slow a filtered process down against Spectre.
-     */
-    syscall(SYS_seccomp, SECCOMP_SET_MODE_FILTER, SECCOMP_FILTER_FLAG_SPEC_ALLOW, &filter);
+    add_filter(steps, sizeof steps / sizeof steps[0]);
+}
+
+void sandbox_worker_thread(void)
+{
+    struct sock_filter steps[] = {
+        LOAD_NATIVE_CALL,
+        REFUSE(io_uring_setup),
+        REFUSE(io_uring_register),
+        BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW),
+    };
+
+    add_filter(steps, sizeof steps / sizeof steps[0]);
 }
 #else
+void sandbox_worker_thread(void)
+{
+}
+
 static void filter_calls(void)
 {
 }

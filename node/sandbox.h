@@ -7,5 +7,9 @@
  * process that SIGUSR2 starts. A step that the kernel rejects is skipped, so that the node
  * still serves. */
 void sandbox_process(void);
+/* Denies the calling thread new io_uring rings, and changes to existing ones. The main
+ * thread cannot be denied them: it creates the rings of workers that SIGHUP adds, and the
+ * process that SIGUSR2 starts inherits its filter. */
+void sandbox_worker_thread(void);
 
 #endif

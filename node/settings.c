@@ -175,6 +175,7 @@ SCHEMA(log_schema, struct settings_log, "log", .fields = log_fields);
 
 static const char *const fences[] = {"none", "minority", NULL};
 static const char *const disk_errors[] = {"serve", "exit", NULL};
+static const char *const io_backends[] = {"auto", "epoll", "io_uring", NULL};
 static const struct field document_fields[] = {
     STRUCT(1, struct settings_document, node, "node", node_schema,
            .help = "The node's name and location."),
@@ -215,6 +216,11 @@ static const struct field document_fields[] = {
     STRUCT(16, struct settings_document, node_files, "nodeFiles", node_files_schema,
            .empty = EMPTY_NOT_NULL,
            .help = "The files that resources may make this node read."),
+    CHOICE(
+        17, struct settings_document, io, "io", .initial = "auto", .values = io_backends,
+        .help =
+            "How workers read and write sockets. auto uses io_uring where it is available, "
+            "and epoll elsewhere. With io_uring, the node does not start without it."),
     END,
 };
 PUBLIC_SCHEMA(settings_schema, struct settings_document, "gwd.yaml",

@@ -15,6 +15,7 @@
 #define SETTINGS_WORKERS_MAX 256
 #define SETTINGS_SEEDS_MAX   32
 
+enum settings_io { SETTINGS_IO_AUTO, SETTINGS_IO_EPOLL, SETTINGS_IO_URING };
 enum settings_disk_error { DISK_ERROR_SERVE, DISK_ERROR_EXIT };
 
 struct settings_node {
@@ -82,6 +83,7 @@ struct settings_document {
     struct settings_listen dns, agent_check;
     struct settings_entry entry;
     struct slice workers;
+    int io; /* enum settings_io */
     ARRAY(struct pair) listeners;
     int fence; /* -1: use the Cluster's */
     int on_disk_error;

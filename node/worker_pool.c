@@ -4,11 +4,13 @@
 
 #include "base/list.h"
 #include "base/log.h"
+#include "node/io_backend.h"
 #include "node/memory.h"
 #include "node/observe/access_log.h"
 #include "node/observe/recent_errors.h"
 #include "node/observe/spans.h"
 #include "node/policy/limits/shared_counters.h"
+#include "node/sandbox.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -84,6 +86,9 @@ enum result worker_pool_grow(struct worker_pool *worker_pool, unsigned count,
                              "start worker %u: too many removed workers are still "
                              "draining; next: send SIGHUP again once they have stopped",
                              worker_pool->count);
+        struct io_ring *ring;
+        if (io_backend_open_ring(worker_pool->io, &ring, err) != GW_OK)
+            return error_wrap(err, "start worker %u", worker_pool->count);
         const struct worker_options options = {
             .number = number,
             .count = count,
@@ -96,6 +101,8 @@ enum result worker_pool_grow(struct worker_pool *worker_pool, unsigned count,
             .descriptors = most_descriptors(),
             .memory_bytes = memory_available_bytes(),
             .memory_used_bytes = memory_used_bytes,
+            .ring = ring,
+            .confine = sandbox_worker_thread,
             .node_name = slice_from_string(worker_pool->node_name)};
         if (worker_start(&options, &worker_pool->workers[worker_pool->count], err) != GW_OK)
             return error_wrap(err, "start worker %u", worker_pool->count);

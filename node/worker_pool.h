@@ -21,6 +21,7 @@ struct worker_pool {
     struct spans *spans;
     struct shared_counters *shared_counters; /* shared by all workers */
     char node_name[64];
+    enum settings_io io;                          /* from io_backend_choose */
     struct worker *workers[SETTINGS_WORKERS_MAX]; /* by index */
     unsigned numbers[SETTINGS_WORKERS_MAX];
     unsigned count;

@@ -276,6 +276,8 @@ static void run(void *argument)
 {
     struct worker *worker = argument;
     sigset_t pipe;
+    if (worker->confine != NULL)
+        worker->confine();
     prctl(PR_SET_NAME, "gw-worker");
     /* A write to a closed connection is an error of that connection only. */
     sigemptyset(&pipe);
@@ -328,8 +330,11 @@ enum result worker_start(const struct worker_options *options, struct worker **r
                          struct error *err)
 {
     struct worker *worker = calloc(1, sizeof *worker);
-    if (worker == NULL)
+    if (worker == NULL) {
+        io_ring_close(options->ring);
         return error_set(err, GW_NO_MEMORY, "start worker %u", options->number);
+    }
+    worker->confine = options->confine;
     worker->number = options->number;
     worker->count = options->count == 0 ? 1 : options->count;
     atomic_init(&worker->next_count, worker->count);
@@ -367,9 +372,10 @@ enum result worker_start(const struct worker_options *options, struct worker **r
     worker->head = malloc(WORKER_HEAD_BYTES);
     bool has_log =
         options->access_log == NULL || access_log_add(options->access_log, options->number);
-    if (!has_log || !filter_list_init_worker(worker) ||
-        !io_batch_init(&worker->io, &worker->blocks, &worker->backpressure) ||
-        worker->request == NULL || worker->response == NULL || worker->head == NULL ||
+    if (!io_batch_init(&worker->io, &worker->blocks, &worker->backpressure,
+                       options->ring) ||
+        !has_log || !filter_list_init_worker(worker) || worker->request == NULL ||
+        worker->response == NULL || worker->head == NULL ||
         worker->shared_counters == NULL || !h2_session_start_worker(worker) ||
         !upstream_h2_start_worker(worker) || !conn_tls_state_init(&worker->tls) ||
         !worker_metrics_init(&worker->counts, options->metrics, (int)options->number)) {

@@ -26,6 +26,8 @@
 # name, workloads that need what `apply` refuses are skipped by name. No figure has a limit.
 # GW_ROUNDS (5; W10: 7) and GW_SECONDS (2) set the duration, GW_PEERS ("floor nginx haproxy h2o")
 # the other proxies, GW_IDLE (10000) the connections in W8, GW_ROUTES (100000) the routes in W6.
+# `gw` has the default `io: auto`. In W1, W3, W4, W7, W9 and latency, ours also takes part with each
+# `io` setting in GW_IO ("epoll"), under that name.
 # GW_BEFORE names the directory of another build of gwd and gwctl, which then takes part as
 # `before`. Ends with lines `RATIO WORKLOAD PEER X.XX`: ours divided by theirs, the median of the
 # rounds' own ratios. All is on loopback, on ports above 18100, and ended by pid.
@@ -99,6 +101,7 @@ bin_of() { if [ "$1" = before ]; then echo "$GW_BEFORE"; else echo "$GW_BIN"; fi
 gw_write() { # NAME: sut.sh makes it
     export BENCH_DIR BENCH_MODE=${mode[$1]} BENCH_PORT=${port[$1]} BENCH_WORKERS=1 BENCH_TLS_PORT='' BENCH_ROUTES=$routes
     BENCH_DIR=$(scratch "$1")
+    case $1 in epoll | io_uring) export BENCH_IO=$1 ;; *) export BENCH_IO='' ;; esac
     [ "$1" != two-workers ] || BENCH_WORKERS=2
     [ "$1" != "gw-${GW_ROUTES:-100000}" ] || BENCH_ROUTES=$routes.many
     ! needs_tls || BENCH_TLS_PORT=$(port_of "$1")
@@ -132,6 +135,7 @@ start() { # NAME; false: it is not there
         refused=yes
         return 1
     fi
+    [ "$1" != gw ] || sed -n "/\"io backend\"/s/.*\"io\":\"\([a-z_]*\)\".*/$workload: gw uses \1/p" "$where/log"
     wait_for 10 listens "$(port_of "$1")" && return 0
     echo "$workload: $1 did not start, left out:"
     tail -n 5 "$where/log" "$where/apply.log" 2>/dev/null
@@ -150,11 +154,12 @@ add() { # NAME PROGRAM MODE
     program[$1]=$2 mode[$1]=$3 port[$1]=$((first_port + 10 * ${#names[@]}))
 }
 choose() { # whom, for the workload
-    local peer base=base
+    local peer io base=base
     names=()
     case $workload in W6) base=routes ;; W9) base=policy ;; policies) base=guard ;; observe) base=observe ;; W11) base=ha ;; esac
     add gw gw $base
     [ -z "${GW_BEFORE:-}" ] || add before gw $base
+    case $workload in W[13479] | latency) for io in ${GW_IO-epoll}; do add "$io" gw $base; done ;; esac
     case $workload in
     W6) add W1 gw base; add "gw-${GW_ROUTES:-100000}" gw routes ;;
     W9 | policies) add W1 gw base ;;

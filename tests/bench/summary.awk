@@ -36,5 +36,6 @@ END {
         if (workload == "workers") { if (name == "two-workers") ratio("workers", "two-workers", "gw") }
         else if (name ~ /^gw-/) ratio(workload substr(name, 3), name, "W1")
         else if (name != "gw") ratio(workload, "gw", name)
+        if (name == "nginx" || name == "haproxy") ratio(workload "-epoll", "epoll", name)
     }
 }

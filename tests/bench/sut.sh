@@ -15,6 +15,7 @@
 #                   ha: the three servers BENCH_HA_PORTS, with retries
 #   BENCH_TLS_PORT, BENCH_CERT, BENCH_KEY   a listener with TLS as well, for HTTP/2 and HTTP/1.1
 #   BENCH_WORKERS   1
+#   BENCH_IO        the `io` setting of gwd.yaml
 # TLS or policy resources that this build's `apply` rejects are listed in $BENCH_DIR/refused, and
 # the rest is served. The file $BENCH_DIR/applied appears when the configuration is complete.
 set -eu
@@ -87,6 +88,7 @@ prepare)
         --admin "127.0.0.1:$((base + 1))" --health "127.0.0.1:$((base + 2))" >"$dir/init.log" 2>&1 ||
         { cat "$dir/init.log" >&2; exit 1; }
     printf 'workers: %s\n' "${BENCH_WORKERS:-1}" >>"$data/gwd.yaml"
+    [ -z "${BENCH_IO:-}" ] || printf 'io: %s\n' "$BENCH_IO" >>"$data/gwd.yaml"
     write_base >"$dir/gw.yaml"
     [ "$mode" != routes ] || write_routes | split -l 50000 --additional-suffix=.yaml - "$dir/routes-" # 10,000 a transaction
     [ -z "${BENCH_TLS_PORT:-}" ] || write_tls >"$dir/tls.yaml"

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Client address rules: allowed and denied prefixes, and a list of 100,000 prefixes read from a
 # file.
+# proxy: it sends traffic through the workers.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 cluster_open

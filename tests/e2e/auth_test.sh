@@ -3,6 +3,7 @@
 # No key appears in the data that the node stores.
 # threads: what workers read of Consumers changes under them.
 # quick: API keys and authorization.
+# proxy: it sends traffic through the workers.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 cluster_open

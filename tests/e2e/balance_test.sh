@@ -3,6 +3,7 @@
 # unavailable service, a closed route, mirroring and CORS.
 # threads: workers and the health state.
 # quick: load balancing.
+# proxy: it sends traffic through the workers.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 cluster_open

@@ -4,6 +4,7 @@
 # A slow or dead service does not affect another service.
 # release only: it is about how much is served in a second.
 # alone: it measures throughput.
+# proxy: it sends traffic through the workers.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 cluster_open

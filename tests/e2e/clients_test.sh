@@ -3,6 +3,7 @@
 # WebSocket libraries.
 # threads: many clients at once.
 # long: it runs many clients.
+# proxy: it sends traffic through the workers.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 . "$GW_ROOT/tests/lib/certs.sh"

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Slow clients try to use three times the nodes' file descriptor limit. New clients are still
 # served, the cluster accepts writes, and no failure is attributed to an upstream.
+# proxy: it sends traffic through the workers.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 cluster_open

@@ -2,6 +2,7 @@
 # SIGTERM drains a node: no request fails before it closes, and leadership is transferred. SIGHUP
 # reloads the settings.
 # threads: workers that end.
+# proxy: it sends traffic through the workers.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 cluster_open

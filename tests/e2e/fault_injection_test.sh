@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # The example of docs/guides/fault-injection.md, and how explain, the access log and the metrics show a fault.
 # shellcheck source=tests/lib/tap.sh
+# proxy: it sends traffic through the workers.
 . "$GW_ROOT/tests/lib/tap.sh"
 # shellcheck source=tests/lib/cluster.sh
 . "$GW_ROOT/tests/lib/cluster.sh"

@@ -3,6 +3,8 @@
 # over TLS.
 # threads: streams of many clients.
 # quick: HTTP/2.
+# proxy: it sends traffic through the workers.
+# io: it is short, and mostly about reading and writing sockets.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 cluster_open

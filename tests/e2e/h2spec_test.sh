@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # HTTP/2 conformance: all of h2spec, in plain text and over TLS.
 # threads: streams of many clients.
+# proxy: it sends traffic through the workers.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 cluster_open

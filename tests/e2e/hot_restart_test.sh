@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # During a hot restart, /readyz, gwctl ready, the agent check and the DNS answers of all nodes keep saying that the node is up.
+# proxy: it sends traffic through the workers.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 cluster_open

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # A Listener's httpsRedirects: precedence, hosts, ports and validation.
 # shellcheck source=tests/lib/tap.sh
+# proxy: it sends traffic through the workers.
 . "$GW_ROOT/tests/lib/tap.sh"
 # shellcheck source=tests/lib/cluster.sh
 . "$GW_ROOT/tests/lib/cluster.sh"

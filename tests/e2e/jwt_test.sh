@@ -3,6 +3,7 @@
 # the upstream, and a client cannot spoof them.
 # threads: workers share an issuer's keys, which change under them.
 # quick: tokens.
+# proxy: it sends traffic through the workers.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 . "$GW_ROOT/tests/lib/certs.sh"

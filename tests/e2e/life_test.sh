@@ -3,6 +3,7 @@
 # and removed Listeners, or a failed upgrade.
 # threads: runtime configs and workers come and go.
 # quick: reloads and binary upgrades.
+# proxy: it sends traffic through the workers.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 . "$GW_ROOT/tests/lib/life.sh"

@@ -3,6 +3,7 @@
 # WebSockets and gRPC streams survive every reload, worker change and upgrade, in the process and
 # worker where they began.
 # threads: sessions and keys while workers go.
+# proxy: it sends traffic through the workers.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 . "$GW_ROOT/tests/lib/certs.sh"

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # A limit that rejects a connection is named in the process log and by doctor on every node.
 # threads: workers report limits to the control thread.
+# proxy: it sends traffic through the workers.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 cluster_open

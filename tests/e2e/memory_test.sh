@@ -4,6 +4,7 @@
 # every machine.
 # release only: a sanitizer takes all the memory there is.
 # alone: it fills the node with as many clients as it can.
+# proxy: it sends traffic through the workers.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 . "$GW_ROOT/tests/lib/certs.sh"

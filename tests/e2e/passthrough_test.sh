@@ -4,6 +4,7 @@
 # servers.
 # threads: tunnels on every worker.
 # quick: TCP and TLS passthrough.
+# proxy: it sends traffic through the workers.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 cluster_open

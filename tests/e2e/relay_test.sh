@@ -2,6 +2,7 @@
 # Only one of two regions can reach an upstream. Clients of both are served, through a gateway in
 # that region. When that gateway is gone, clients get an error that says so.
 # threads: connections handed from the member to workers, and verdicts of other regions in the health state.
+# proxy: it sends traffic through the workers.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 cluster_open

@@ -2,6 +2,7 @@
 # Disabling a Consumer ends its tunnels on every node: also one that is relayed through another region, and those of a
 # worker that is leaving. Another Consumer's tunnel goes on until its address is banned.
 # threads: workers check their connections against what control publishes.
+# proxy: it sends traffic through the workers.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 cluster_open

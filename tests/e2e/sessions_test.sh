@@ -3,6 +3,7 @@
 # certificate changed at one node is served by all, with no closed connection and no failed
 # handshake.
 # threads: keys of tickets that change.
+# proxy: it sends traffic through the workers.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 . "$GW_ROOT/tests/lib/certs.sh"

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # All of examples/shop.yaml, as `./run demo --example shop` runs it: three nodes, TLS, tokens and
 # keys.
+# proxy: it sends traffic through the workers.
 . "$GW_ROOT/tests/lib/tap.sh"
 dir=$(mktemp -d)
 cd "$dir" || exit 1

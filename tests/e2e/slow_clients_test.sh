@@ -2,6 +2,7 @@
 # Hundreds of slow clients over HTTP/1.1, TLS and HTTP/2: endless request heads, bodies sent a byte
 # at a time, and unread responses. They are closed and counted, memory stays bounded, and other
 # clients are unaffected.
+# proxy: it sends traffic through the workers.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 cluster_open

@@ -2,6 +2,8 @@
 # Downstream and upstream TLS: versions, resumption, client certificates and trust.
 # threads: handshakes on every worker.
 # quick: TLS.
+# proxy: it sends traffic through the workers.
+# io: it is short, and mostly about reading and writing sockets.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 . "$GW_ROOT/tests/lib/certs.sh"

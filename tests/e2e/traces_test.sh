@@ -3,6 +3,7 @@
 # or hangs, a full log disk and a hanging webhook affect no request, and the losses are counted.
 # threads: workers, the log and control.
 # quick: traces.
+# proxy: it sends traffic through the workers.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 cluster_open

@@ -2,6 +2,7 @@
 # Upstream TLS sends and verifies the configured name and accepts what curl accepts. A UNIX socket can be an endpoint,
 # unless it belongs to the node.
 # threads: the resolver, health checks and workers share names.
+# proxy: it sends traffic through the workers.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 . "$GW_ROOT/tests/lib/certs.sh"

@@ -176,12 +176,16 @@ node_options() {
         --health "127.0.0.1:${health[i]}" --listener "http=127.0.0.1:${proxy[i]}"
 }
 
+# GW_TEST_IO sets the I/O back end of every node.
+node_set_io() { [ -z "${GW_TEST_IO:-}" ] || echo "io: $GW_TEST_IO" >>"${data[$1]}/gwd.yaml"; }
+
 node_init() {
     local i=$1 options
     shift
     node_plan "$i"
     mapfile -t options < <(node_options "$i")
-    at "$i" "$GW_BIN/gwctl" cluster init "${options[@]}" --cluster story --token-out "$dir/token" "$@" >>"${data[i]}.log" 2>&1
+    at "$i" "$GW_BIN/gwctl" cluster init "${options[@]}" --cluster story --token-out "$dir/token" "$@" >>"${data[i]}.log" 2>&1 &&
+        node_set_io "$i"
 }
 
 node_join() {
@@ -189,7 +193,8 @@ node_join() {
     shift
     node_plan "$i"
     mapfile -t options < <(node_options "$i")
-    at "$i" "$GW_BIN/gwctl" cluster join --token-file "$dir/token" "${options[@]}" --wait 30s "$@" >>"${data[i]}.log" 2>&1
+    at "$i" "$GW_BIN/gwctl" cluster join --token-file "$dir/token" "${options[@]}" --wait 30s "$@" >>"${data[i]}.log" 2>&1 &&
+        node_set_io "$i"
 }
 
 node_start() {

@@ -13,6 +13,8 @@ e2e_all() { scripts_in e2e; }
 e2e_marked() { e2e_all | with_mark "$1"; }
 e2e_quick() { e2e_marked quick; }
 e2e_rest() { e2e_all | without_mark quick; }
+e2e_proxy() { e2e_marked proxy; }
+e2e_io() { e2e_marked io; }
 e2e_sanitizable() { e2e_all | without_mark 'release only'; }
 
 # `./run test all` runs each script once: under AddressSanitizer, unless it cannot run there or checks a limit, which
@@ -36,7 +38,7 @@ compile_go_clients() {
 run_e2e() { # PRESET SELECTION
     test_build "$1" || return 0
     "$2" | grep . >"$results/scripts" || { result "not ok e2e: no test was selected"; return 0; }
-    [ "$2" = e2e_quick ] || compile_go_clients
+    [ "$2" = e2e_quick ] || [ "$2" = e2e_io ] || compile_go_clients
     {
         with_mark long <"$results/scripts"
         without_mark long <"$results/scripts"

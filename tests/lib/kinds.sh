@@ -113,6 +113,33 @@ step_unit() {
     run_unit release
 }
 
+with_io() { # BACKEND COMMAND...
+    if [ "$1" = io_uring ] && ! why=$(build/release/tests/lib/uring probe); then
+        result "skip tests with io_uring: $why"
+        return 0
+    fi
+    export GW_TEST_IO="$1"
+    shift
+    "$@"
+    unset GW_TEST_IO
+}
+
+# The unit tests use epoll by default.
+step_unit_uring() {
+    test_build release units uring || return 0
+    with_io io_uring run_unit release node/proxy/
+}
+
+# The end-to-end tests use `io: auto` by default, which reads and writes single sockets as epoll does.
+run_e2e_with() { # BACKEND SELECTION
+    test_build release || return 0
+    with_io "$1" run_e2e release "$2"
+}
+step_e2e_epoll() { run_e2e_with epoll e2e_proxy; }
+step_e2e_uring() { run_e2e_with io_uring e2e_proxy; }
+step_e2e_epoll_quick() { run_e2e_with epoll e2e_io; }
+step_e2e_uring_quick() { run_e2e_with io_uring e2e_io; }
+
 step_fields() {
     test_build release || return 0
     walk_fields fields-planted --self-test

@@ -3,7 +3,7 @@
 . tests/lib/kinds.sh
 . tests/lib/e2e.sh
 
-test_kinds='unit sim e2e interop asan tsan fuzz lab browser docker package jepsen'
+test_kinds='unit sim e2e io interop asan tsan fuzz lab browser docker package jepsen'
 test_seed='' test_minutes='' test_plants='' test_field_stories='' test_first_seed=1 test_asan_selection=e2e_sanitizable
 steps='' background='' simulator=''
 
@@ -21,11 +21,13 @@ parse_test_arguments() {
             case ${2:-} in '' | *[!0-9]*) say "test: invalid $1 '${2:-}': expected a number"; exit 2 ;; esac
             if [ "$1" = --seed ]; then test_seed=$2; else test_minutes=$2; fi
             shift ;;
-        ci) add_steps e2e-rest interop-quick jepsen-quick asan-unit fuzz-corpus ;;
+        ci) add_steps e2e-rest unit-uring e2e-epoll-quick e2e-uring-quick interop-quick jepsen-quick asan-unit fuzz-corpus ;;
         all)
             test_field_stories=yes test_first_seed=$(date +%s) test_asan_selection=e2e_sanitized
-            add_steps sim-background unit fields e2e-unsanitized interop lab jepsen browser asan-unit asan tsan fuzz docker package ;;
-        unit) add_steps unit fields ;;
+            add_steps sim-background unit unit-uring fields e2e-unsanitized e2e-epoll e2e-uring
+            add_steps interop lab jepsen browser asan-unit asan tsan fuzz docker package ;;
+        unit) add_steps unit unit-uring fields ;;
+        io) add_steps unit-uring e2e-epoll e2e-uring ;;
         asan) add_steps asan-unit asan ;;
         sim | e2e | interop | tsan | fuzz | lab | browser | docker | package | jepsen) add_steps "$1" ;;
         *) say "test: unknown argument '$1': expected ci, all or a kind ($test_kinds)"; exit 2 ;;

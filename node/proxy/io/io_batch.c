@@ -13,6 +13,34 @@
 #define COPY_BYTES ((size_t)4 << 10)
 /* After this many empty polls in a row, only one in this many is made. */
 #define MISSES 8u
+/* A ring's reads are submitted before their sizes are known, so each has a slot of its own.
+ * Only the pages that a read fills become resident. The odd size spreads the slots over the
+ * sets of the caches and the TLB. */
+#define SLOT_BYTES (CONN_READ_BYTES + 4096 + 128)
+
+_Static_assert(CONN_BATCH <= IO_RING_TRANSFERS && CONN_PUT_OFF <= IO_RING_TRANSFERS,
+               "a batch fits into one submission");
+
+static char *writes_of(const struct io_batch *io)
+{
+    return io->bytes + CONN_READ_BYTES;
+}
+
+static char *reads_of(const struct io_batch *io)
+{
+    return writes_of(io) + OUT_BYTES;
+}
+
+/* Returns how many of the reads were made: at least one. */
+static unsigned receive_all(struct io_batch *io, struct transfer *reads, unsigned count)
+{
+    if (!io_ring_accepts(io->ring, count))
+        return transfer_receive(reads, count, reads_of(io), BATCH_BYTES);
+    for (unsigned i = 0; i < count; i++)
+        reads[i].data = reads_of(io) + i * SLOT_BYTES;
+    io_ring_receive(io->ring, reads, count);
+    return count;
+}
 
 static void send_all(struct io_batch *io)
 {
@@ -23,7 +51,10 @@ static void send_all(struct io_batch *io)
     io->put_off_count = 0;
     for (unsigned i = 0; i < count; i++)
         io->writes[i].fd = io->put_off[i]->fd;
-    transfer_send(io->writes, count);
+    if (io_ring_accepts(io->ring, count))
+        io_ring_send(io->ring, io->writes, count);
+    else
+        transfer_send(io->writes, count);
     for (unsigned i = 0; i < count; i++)
         conn_has_written(io->put_off[i], &io->writes[i]);
     while ((link = list_take_first(&io->loans)) != NULL) {
@@ -41,7 +72,7 @@ static unsigned serve(struct io_batch *io, struct conn **conns, unsigned count)
         conns[i]->is_ready = false;
         reads[i] = conn_next_read(conns[i]);
     }
-    count = transfer_receive(reads, count, io->bytes + CONN_READ_BYTES, BATCH_BYTES);
+    count = receive_all(io, reads, count);
     /* EOFs and errors first, so that no request is sent on a connection known to be
      * closed. */
     for (unsigned i = 0; i < count; i++)
@@ -167,8 +198,7 @@ static bool may_defer(const struct io_batch *io, size_t size)
 
 static bool stays_in_place(const struct io_batch *io, const char *data, size_t size)
 {
-    return size >= COPY_BYTES &&
-           (uintptr_t)data - (uintptr_t)(io->bytes + CONN_READ_BYTES) < BATCH_BYTES;
+    return size >= COPY_BYTES && (uintptr_t)data - (uintptr_t)reads_of(io) < io->reads_size;
 }
 
 bool io_batch_lend(struct io_batch *io, struct slice bytes, struct conn_loan *loan)
@@ -186,8 +216,7 @@ bool io_batch_defer(struct io_batch *io, struct conn *conn, const uv_buf_t *bufs
         size > OUT_BYTES - io->out_size)
         return false;
     struct transfer *write = &io->writes[io->put_off_count];
-    *write =
-        (struct transfer){.data = io->bytes + CONN_READ_BYTES + BATCH_BYTES + io->out_size};
+    *write = (struct transfer){.data = writes_of(io) + io->out_size};
     for (unsigned i = 0; i < count; i++) {
         if (i + 1 == count && stays_in_place(io, bufs[i].base, bufs[i].len)) {
             write->tail = (struct iovec){bufs[i].base, bufs[i].len};
@@ -202,14 +231,18 @@ bool io_batch_defer(struct io_batch *io, struct conn *conn, const uv_buf_t *bufs
 }
 
 bool io_batch_init(struct io_batch *io, struct buffer_pool *blocks,
-                   struct backpressure *backpressure)
+                   struct backpressure *backpressure, struct io_ring *ring)
 {
-    *io = (struct io_batch){
-        .blocks = blocks, .backpressure = backpressure, .socket_limit = UINT64_MAX};
+    *io = (struct io_batch){.blocks = blocks,
+                            .backpressure = backpressure,
+                            .ring = ring,
+                            .reads_size =
+                                ring == NULL ? BATCH_BYTES : CONN_BATCH * SLOT_BYTES,
+                            .socket_limit = UINT64_MAX};
     list_init(&io->loans);
     list_init(&io->lane);
     list_init(&io->ended);
-    io->bytes = malloc(CONN_READ_BYTES + BATCH_BYTES + OUT_BYTES);
+    io->bytes = malloc(CONN_READ_BYTES + OUT_BYTES + io->reads_size);
     return io->bytes != NULL;
 }
 
@@ -217,6 +250,8 @@ void io_batch_deinit(struct io_batch *io)
 {
     free(io->bytes);
     io->bytes = NULL;
+    io_ring_close(io->ring);
+    io->ring = NULL;
 }
 
 int io_batch_open(struct io_batch *io, uv_loop_t *loop)

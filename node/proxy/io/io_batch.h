@@ -1,10 +1,11 @@
 /* Batched I/O, and the buffers that all connections of a worker share.
  *
  * The connections that are readable in one turn of the loop are served in three steps: read
- * all, process all, send all. The system calls are the same as without batching, but none
+ * all, process all, send all. No system call
  * runs between the processing of two requests. So the code and data stay in the caches, the
  * branch predictor and the TLB (cohort scheduling: Larus and Parkes, USENIX 2002). A batch
- * never waits to fill.
+ * never waits to fill. With a ring (io_ring.h), its reads take one system call and its
+ * writes another.
  *
  * Connections that probably belong to an attacker wait in a slow lane, in order. Each turn
  * serves a few of them, after all others. The loop does not sleep while one waits, so only
@@ -15,7 +16,7 @@
 #include "base/time.h"
 #include "node/proxy/io/backpressure.h"
 #include "node/proxy/io/buffer_pool.h"
-#include "node/proxy/io/io_syscalls.h"
+#include "node/proxy/io/io_ring.h"
 #include "node/proxy/io/poller.h"
 
 #include <uv.h>
@@ -61,8 +62,10 @@ struct io_batch {
     uint64_t failed_total; /* connects that failed at once because of the peer */
     struct buffer_pool *blocks;        /* borrowed */
     struct backpressure *backpressure; /* borrowed; NULL: nothing waits */
-    char *bytes;     /* owned: a single read, a batch's reads, a batch's writes */
-    size_t out_size; /* bytes of those writes */
+    struct io_ring *ring; /* owned; NULL: one system call for each read and write */
+    char *bytes;          /* owned: a single read, a batch's writes, a batch's reads */
+    size_t out_size;      /* bytes of those writes */
+    size_t reads_size;    /* room for those reads */
     struct list_link loans;
     bool is_gathering; /* a batch is being processed, so writes may be deferred */
     uint64_t now_us;   /* the last clock reading in that batch; 0: none */
@@ -72,9 +75,9 @@ struct io_batch {
     struct transfer writes[CONN_PUT_OFF]; /* of `put_off` */
 };
 
-/* False: no memory. */
+/* Takes `ring`, which may be NULL. False: no memory; io_batch_deinit must still follow. */
 bool io_batch_init(struct io_batch *io, struct buffer_pool *blocks,
-                   struct backpressure *backpressure);
+                   struct backpressure *backpressure, struct io_ring *ring);
 /* After the loop has ended. */
 void io_batch_deinit(struct io_batch *io);
 /* Returns 0 or a libuv error. After an error there is nothing to close. */

@@ -12,6 +12,7 @@
 
 struct access_log;
 struct ban_set;
+struct io_ring;
 struct recent_errors;
 struct shared_counters;
 struct spans;
@@ -31,6 +32,8 @@ struct worker_options {
     uint64_t descriptors;  /* the process's limit, mostly for sockets; 0: none */
     uint64_t memory_bytes; /* the node's limit, partly for buffers; 0: none */
     uint64_t (*memory_used_bytes)(void); /* called on any thread; NULL: not known */
+    struct io_ring *ring;  /* taken, also if the start fails; NULL: io_uring is not used */
+    void (*confine)(void); /* the first call on the worker's thread; may be NULL */
 };
 
 enum worker_mail_type { WORKER_SERVES, WORKER_DRAINED };

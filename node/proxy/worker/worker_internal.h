@@ -132,6 +132,7 @@ struct worker {
     struct mailbox *control; /* borrowed */
     char node_name[64];
     uv_thread_t thread;
+    void (*confine)(void); /* of worker_options */
     uv_loop_t uv;
     uv_prepare_t prepare;
     struct loop loop;

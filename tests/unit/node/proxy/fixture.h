@@ -9,6 +9,7 @@
 #include "node/health_state/health_state.h"
 #include "node/proxy/filters/filter_list.h"
 #include "node/proxy/worker/worker.h"
+#include "tests/unit/node/proxy/backend.h"
 #include "tests/unit/node/proxy/origin.h"
 #include "tests/unit/node/proxy/visitor.h"
 
@@ -148,6 +149,7 @@ static void gateway_start(struct gateway *gateway, const char *yaml)
                                            .descriptors = gateway_descriptors,
                                            .memory_bytes = gateway_memory_bytes,
                                            .memory_used_bytes = gateway_memory_used,
+                                           .ring = backend_ring(),
                                            .node_name = SLICE("eu-1")};
     assert_int_equal(worker_start(&options, &gateway->worker, &err), GW_OK);
     struct worker_socket socket = {.listener = "http"};

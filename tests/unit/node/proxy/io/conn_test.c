@@ -11,6 +11,8 @@
 
 #include <cmocka.h>
 
+#include "tests/unit/node/proxy/backend.h"
+
 static uv_loop_t loop;
 static struct buffer_pool blocks;
 static struct io_batch io;
@@ -61,7 +63,7 @@ static int set_up(void **state)
     read_error = 0;
     uv_loop_init(&loop);
     buffer_pool_init(&blocks);
-    assert_true(io_batch_init(&io, &blocks, NULL));
+    assert_true(io_batch_init(&io, &blocks, NULL, backend_ring()));
     assert_int_equal(io_batch_open(&io, &loop), 0);
     assert_int_equal(bind(listen_fd, (struct sockaddr *)&at, sizeof at), 0);
     assert_int_equal(listen(listen_fd, 1), 0);

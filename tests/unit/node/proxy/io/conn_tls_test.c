@@ -4,6 +4,7 @@
 
 #include "pki/certificate.h"
 #include "pki/key.h"
+#include "tests/unit/node/proxy/backend.h"
 #include "tests/unit/node/proxy/visitor.h"
 
 #include <fcntl.h>
@@ -179,7 +180,7 @@ static int set_up(void **state)
     uv_prepare_init(&loop, &prepare);
     uv_prepare_start(&prepare, on_prepare);
     buffer_pool_init(&blocks);
-    assert_true(io_batch_init(&flows, &blocks, NULL));
+    assert_true(io_batch_init(&flows, &blocks, NULL, backend_ring()));
     assert_int_equal(io_batch_open(&flows, &loop), 0);
     assert_true(conn_tls_state_init(&io));
     server = client = (struct end){0};

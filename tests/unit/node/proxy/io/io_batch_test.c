@@ -11,6 +11,8 @@
 
 #include <cmocka.h>
 
+#include "tests/unit/node/proxy/backend.h"
+
 #define PAIRS (3 * CONN_BATCH + 1)
 
 static struct pair {
@@ -69,7 +71,7 @@ static int set_up(void **state)
     (void)state;
     uv_loop_init(&loop);
     buffer_pool_init(&blocks);
-    assert_true(io_batch_init(&io, &blocks, NULL));
+    assert_true(io_batch_init(&io, &blocks, NULL, backend_ring()));
     assert_int_equal(io_batch_open(&io, &loop), 0);
     for (unsigned i = 0; i < PAIRS; i++) {
         int fds[2];
