@@ -1,8 +1,8 @@
 /* The worker's thread: its event loop, its mailbox, and starting and stopping it.
  *
  * A publish is a message with a runtime config and descriptors. The newest config wins, but
- * the descriptors of every message are taken, in order. The config is linked to the live
- * state here, between requests, which takes microseconds per service. */
+ * the descriptors of every message are taken, in order. The config is adopted here,
+ * between requests, which takes microseconds for each Service that changed. */
 #include "node/proxy/worker/worker.h"
 
 #include "base/log.h"
@@ -24,6 +24,7 @@
 #include "node/proxy/forward/exchange_lifecycle.h"
 #include "node/proxy/forward/upload.h"
 #include "node/proxy/upstream/connection_pool.h"
+#include "node/proxy/upstream/service_cache.h"
 #include "node/proxy/upstream/upstream_h2.h"
 #include "node/proxy/worker/request_id.h"
 
@@ -100,13 +101,13 @@ static void publish(struct worker *worker, struct command *command)
         }
         struct worker_config *before = worker->worker_config;
         worker->worker_config = worker_config;
+        service_cache_adopt(worker, before);
         worker->counts.endpoint_label = runtime_config_settings(runtime)->endpoint_label;
         if (worker->outcomes == NULL)
             worker->outcomes =
                 health_state_shard(runtime_config_health_state(runtime), worker->number);
         acceptor_update_all(worker, command->sockets, command->socket_count);
         worker_config_unpin(before);
-        endpoint_drain_others(worker);
         revocation_request_scan(worker);
     } else {
         runtime_config_unref(runtime);
@@ -142,6 +143,7 @@ static void stop(struct worker *worker)
     list_each (&worker->acceptors, link) {
         acceptor_close(container_of(link, struct acceptor, link));
     }
+    service_cache_close(worker);
     worker_config_unpin(worker->worker_config);
     worker->worker_config = NULL;
     uv_close((uv_handle_t *)&worker->prepare, on_prepare_closed);
@@ -266,6 +268,7 @@ static void on_sweep(struct wheel_timer *timer, uint64_t now_ms)
     atomic_store_explicit(&worker->published.buffers, overload_buffers(worker),
                           memory_order_relaxed);
     connection_pool_sweep(worker);
+    service_cache_sweep(worker);
     endpoint_drain_sweep(worker);
     revocation_sweep(worker);
     limit_report_flush(worker);
@@ -386,6 +389,7 @@ enum result worker_start(const struct worker_options *options, struct worker **r
         worker, options->metrics, options->memory_bytes,
         (struct memory_limit_sizes){.client_bytes = sizeof(struct client),
                                     .exchange_bytes = sizeof(struct exchange)});
+    service_cache_init(worker, options->metrics);
     fd_limit_init(worker, options->metrics, options->descriptors);
     overload_init(worker, options->metrics, options->memory_used_bytes);
     worker->log_written = metrics_counter(options->metrics, "gw_access_log_lines_total",

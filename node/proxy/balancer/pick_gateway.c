@@ -39,7 +39,7 @@ static bool is_healthy_in(const struct exchange *exchange,
 uint32_t pick_gateway(const struct exchange *exchange, const struct target_service *service,
                       uint64_t now_us)
 {
-    const struct worker_config_service *relay = &exchange->worker_config->relay;
+    const struct worker_config_service *relay = exchange->worker_config->relay;
     const struct runtime_config_relay *relay_config =
         runtime_config_relay(exchange->worker_config->runtime);
     const uint32_t pinned = auth_pin_endpoint(exchange, relay);

@@ -99,6 +99,17 @@ const struct service_handle *affinity_service_by_condition(const struct plan *pl
     return NULL;
 }
 
+static bool has_login(const struct exchange *exchange, const struct service_handle *handle)
+{
+    struct worker_config_service *service =
+        service_cache_pin(exchange->worker_config, handle);
+    const bool is_found =
+        service != NULL && auth_pin_endpoint(exchange, service) != BALANCE_NONE;
+
+    service_cache_unpin(exchange->worker, service);
+    return is_found;
+}
+
 const struct service_handle *affinity_service(struct exchange *exchange,
                                               const struct route_query *query,
                                               struct slice client_ip)
@@ -117,9 +128,7 @@ const struct service_handle *affinity_service(struct exchange *exchange,
     for (uint32_t i = 0;
          i < plan->split_count && !list_is_empty(&exchange->downstream->peer->kept); i++)
         if (splits[i].weight > 0 && splits[i].service != NULL &&
-            auth_pin_endpoint(
-                exchange, &exchange->worker_config->services[splits[i].service->number]) !=
-                BALANCE_NONE)
+            has_login(exchange, splits[i].service))
             return splits[i].service;
     uint64_t at = split_position(exchange, query, client_ip);
     for (uint32_t i = 0; i < plan->split_count; i++) {

@@ -15,9 +15,10 @@
 #include "node/proxy/exchange/downstream.h"
 #include "node/proxy/io/body_buffer.h"
 #include "node/proxy/upstream/resolve.h"
-#include "node/proxy/upstream/worker_config.h"
+#include "node/proxy/upstream/service_cache.h"
 
 #define EXCHANGE_FAILURES  5u /* logged; as many as there may be retries */
+#define EXCHANGE_SERVICES  3u /* the auth service, the chosen one and the fallback */
 #define EXCHANGE_BULKHEADS 2u /* the route's bulkhead, then the service's */
 
 enum exchange_phase {
@@ -110,6 +111,8 @@ struct exchange {
     struct deadline deadline;
     uint8_t phase; /* enum exchange_phase */
     bool is_raw;   /* a TCP connection, not an HTTP request */
+    uint8_t pinned_service_count;
+    struct worker_config_service *pinned_services[EXCHANGE_SERVICES];
 
     /* The request. */
     uint8_t method; /* enum http_method */
@@ -311,6 +314,23 @@ static inline void exchange_count_shed(struct exchange *exchange)
 static inline void exchange_touch(struct exchange *exchange)
 {
     exchange->active_ms = worker_now_ms(exchange->worker);
+}
+
+/* Returns the worker's state of a Service, which is pinned until the exchange ends. NULL:
+ * out of memory. */
+static inline struct worker_config_service *
+exchange_pin_service(struct exchange *exchange, const struct service_handle *handle)
+{
+    for (unsigned i = 0; i < exchange->pinned_service_count; i++)
+        if (exchange->pinned_services[i]->target->handle == handle)
+            return exchange->pinned_services[i];
+    struct worker_config_service *service =
+        exchange->pinned_service_count == EXCHANGE_SERVICES
+            ? NULL
+            : service_cache_pin(exchange->worker_config, handle);
+    if (service != NULL)
+        exchange->pinned_services[exchange->pinned_service_count++] = service;
+    return service;
 }
 
 /* Whether the request is sent through another gateway (forward/peer_relay_out.h). */

@@ -333,7 +333,7 @@ static bool prepare(struct forward_auth *forward_auth, const struct target_servi
     *subrequest = (struct subrequest){
         .type = &forward_auth_type,
         .worker = exchange->worker,
-        .service = &exchange->worker_config->services[target->number],
+        .service = exchange_pin_service(exchange, target->handle),
         .retry = &exchange->plan->policy->retry,
         .connection_request = {.peer = exchange->downstream->peer,
                                .client = exchange->forwarded_client,
@@ -368,7 +368,7 @@ const struct forward_auth_decision *forward_auth_check(struct exchange *exchange
 
     if (request->forward_auth != NULL)
         return &request->forward_auth->decision;
-    if (target == NULL)
+    if (target == NULL || exchange_pin_service(exchange, target->handle) == NULL)
         return &no_service;
     struct forward_auth *forward_auth =
         arena_zalloc(&exchange->arena, sizeof *forward_auth);

@@ -21,6 +21,7 @@
 
 struct mirror {
     struct subrequest subrequest;
+    struct worker_config_service *pinned_service;
     struct worker_config *worker_config; /* pinned */
     struct bulkhead_state *bulkhead;     /* in which it holds a slot; NULL: none */
     struct mirror *next_free;
@@ -82,6 +83,7 @@ static void mirror_release(struct mirror *mirror)
     list_remove(&mirror->link);
     if (mirror->bulkhead != NULL)
         bulkhead_queue_release(worker, mirror->bulkhead);
+    service_cache_unpin(worker, mirror->pinned_service);
     worker_config_unpin(mirror->worker_config);
     mirror->next_free = pool->free_mirrors;
     pool->free_mirrors = mirror;
@@ -138,13 +140,19 @@ static void on_forward(struct filter_ctx *ctx)
         (plan->mirror_share < ENDPOINT_SHARE_ALL &&
          rng_below(&worker->rng, ENDPOINT_SHARE_ALL) >= plan->mirror_share))
         return;
-    struct worker_config_service *service = worker_config_other(
-        exchange->worker_config, exchange->service->target, plan->mirror);
+    struct worker_config_service *pinned =
+        service_cache_pin(exchange->worker_config, plan->mirror);
+    if (pinned == NULL)
+        return;
+    struct worker_config_service *service =
+        service_cache_secondary(exchange->service->target, pinned);
     struct mirror *mirror = has_spare_capacity(worker) ? mirror_take(worker) : NULL;
     if (mirror == NULL) {
         count_dropped(worker, service);
+        service_cache_unpin(worker, pinned);
         return;
     }
+    mirror->pinned_service = pinned;
     mirror->worker_config = worker_config_pin(exchange->worker_config);
     mirror->subrequest.service = service;
     mirror->subrequest.retry = &plan->policy->retry;

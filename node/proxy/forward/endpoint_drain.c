@@ -1,39 +1,17 @@
-/* Each adopted configuration has a number, which worker_config.c stamps on its endpoints.
- * All endpoints are scanned once per configuration, and when a drain time ends. No message
- * announces a drained endpoint, so that costs one load per endpoint and second. */
+/* No message announces a drained endpoint, so a sweep reads the health state. It visits
+ * only the endpoints of Services that have requests in flight. */
 #include "node/proxy/forward/endpoint_drain.h"
 
 #include "node/proxy/exchange/exchange.h"
 #include "node/proxy/forward/exchange_lifecycle.h"
-#include "node/proxy/upstream/worker_config.h"
-
-static void schedule_scan(struct worker *worker, uint64_t at_ms)
-{
-    if (worker->pool.retire_ms == 0 || at_ms < worker->pool.retire_ms)
-        worker->pool.retire_ms = at_ms;
-}
-
-void endpoint_drain_others(struct worker *worker)
-{
-    uint64_t now_ms = worker_now_ms(worker);
-    struct table_slot *slot;
-    size_t position = 0;
-
-    while ((slot = table_next(&worker->pool.endpoints, &position)) != NULL) {
-        struct endpoint *endpoint = slot->value;
-        if (endpoint->joined == worker->pool.joined || endpoint->retire_ms != 0 ||
-            list_is_empty(&endpoint->exchanges))
-            continue;
-        endpoint->retire_ms = now_ms + endpoint->drain_ms;
-        schedule_scan(worker, endpoint->retire_ms);
-    }
-}
+#include "node/proxy/upstream/service_cache.h"
 
 static void cut(struct endpoint *endpoint)
 {
     struct worker *worker = endpoint->worker;
     struct list_link *link;
 
+    endpoint->retire_ms = 0;
     while ((link = list_take_first(&endpoint->exchanges)) != NULL) {
         struct exchange *exchange = container_of(link, struct exchange, at_endpoint);
         struct service_live *live = exchange->service->live;
@@ -43,37 +21,54 @@ static void cut(struct endpoint *endpoint)
     }
 }
 
-static void cut_drained(const struct worker_config_service *service, uint64_t now_ms)
+/* A request of an older configuration can reach an endpoint after its removal. The drain
+ * time then starts here. */
+static bool is_removal_due(struct endpoint *endpoint, uint64_t now_ms)
 {
-    const struct target_service *target = service->target;
+    if (endpoint->retire_ms == 0)
+        endpoint->retire_ms = now_ms + endpoint->drain_ms;
+    return now_ms >= endpoint->retire_ms;
+}
 
-    for (uint32_t i = 0; i < target->endpoint_count; i++) {
-        const struct health_slot *slot = target->endpoints[i].health_state;
-        uint64_t drained_ms = slot == NULL ? 0 : health_slot_drained_ms(slot);
-        if (drained_ms != 0 && now_ms >= drained_ms + target->drain_ms)
-            cut(service->endpoints[i]);
+static bool is_drain_due(const struct endpoint *endpoint, const struct health_slot *slot,
+                         uint64_t now_ms)
+{
+    const uint64_t drained_ms = slot == NULL ? 0 : health_slot_drained_ms(slot);
+
+    return drained_ms != 0 && now_ms >= drained_ms + endpoint->drain_ms;
+}
+
+static void collect_due(const struct worker_config_service *service, uint64_t now_ms,
+                        struct list_link *due)
+{
+    for (uint32_t i = 0; service->pins > 0 && i < service->endpoint_count; i++) {
+        struct endpoint *endpoint = service->endpoints[i];
+        const struct target_service *target = service->target;
+
+        if (list_is_empty(&endpoint->exchanges) || list_is_linked(&endpoint->in_due))
+            continue;
+        /* The slot of a relay's endpoint describes a node, which does not drain this way.
+         */
+        if (endpoint->owner == NULL
+                ? is_removal_due(endpoint, now_ms)
+                : target->handle != NULL &&
+                      is_drain_due(endpoint, target->endpoints[i].health_state, now_ms))
+            list_append(due, &endpoint->in_due);
     }
 }
 
 void endpoint_drain_sweep(struct worker *worker)
 {
-    uint64_t now_ms = worker_now_ms(worker);
-    struct table_slot *slot;
-    size_t position = 0;
+    struct worker_service_cache *cache = &worker->pool.service_cache;
+    const uint64_t now_ms = worker_now_ms(worker);
+    struct list_link due, *first;
 
-    for (uint32_t i = 0;
-         worker->worker_config != NULL && i < worker->worker_config->service_count; i++)
-        cut_drained(&worker->worker_config->services[i], now_ms);
-    if (worker->pool.retire_ms == 0 || now_ms < worker->pool.retire_ms)
-        return;
-    worker->pool.retire_ms = 0;
-    while ((slot = table_next(&worker->pool.endpoints, &position)) != NULL) {
-        struct endpoint *endpoint = slot->value;
-        if (endpoint->retire_ms == 0)
-            continue;
-        if (endpoint->retire_ms <= now_ms)
-            cut(endpoint);
-        else
-            schedule_scan(worker, endpoint->retire_ms);
-    }
+    /* Ending a request may free entries, so the endpoints are collected first. */
+    list_init(&due);
+    list_each (&cache->entries, link)
+        collect_due(container_of(link, struct worker_config_service, link), now_ms, &due);
+    list_each (&cache->retired, link)
+        collect_due(container_of(link, struct worker_config_service, link), now_ms, &due);
+    while ((first = list_take_first(&due)) != NULL)
+        cut(container_of(first, struct endpoint, in_due));
 }

@@ -197,7 +197,9 @@ static enum reason choose_service(struct exchange *exchange,
         affinity_service(exchange, vars->query, vars->client_ip);
     if (target == NULL)
         return REASON_NO_ENDPOINT;
-    exchange->service = &exchange->worker_config->services[target->number];
+    exchange->service = exchange_pin_service(exchange, target);
+    if (exchange->service == NULL)
+        return REASON_OVERLOADED;
     breaker_track_begin(exchange, vars->client_ip);
     return REASON_NONE;
 }
@@ -385,7 +387,11 @@ static void filter_raw(struct filter_ctx *ctx, uint32_t from)
         exchange_fail(exchange, REASON_NO_ENDPOINT);
         return;
     }
-    exchange->service = &exchange->worker_config->services[target->number];
+    exchange->service = exchange_pin_service(exchange, target);
+    if (exchange->service == NULL) {
+        exchange_fail(exchange, REASON_OVERLOADED);
+        return;
+    }
     breaker_track_begin(exchange, client_ip);
     affinity_read(exchange, NULL, client_ip);
     retry_budget_enter(&exchange->service->live->budget);

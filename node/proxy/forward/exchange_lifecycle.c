@@ -89,6 +89,9 @@ void exchange_release(struct exchange *exchange)
     block_give(&worker->blocks, exchange->response_trailers);
     exchange->body_trailers = exchange->response_trailers = NULL;
     deadline_set(&exchange->deadline, UINT64_MAX);
+    while (exchange->pinned_service_count > 0)
+        service_cache_unpin(worker,
+                            exchange->pinned_services[--exchange->pinned_service_count]);
     worker_config_unpin(exchange->worker_config);
     arena_reset(&exchange->arena);
     exchange->phase = PHASE_FREE;

@@ -66,10 +66,13 @@ bool fallback_take(struct exchange *exchange, enum reason reason)
         return false;
     const struct worker_config_service *first =
         exchange_is_relayed_out(exchange) ? exchange->relay_out_for : exchange->service;
-    struct worker_config_service *service =
-        fallback->service == NULL ? NULL
-                                  : worker_config_other(exchange->worker_config,
-                                                        first->target, fallback->service);
+    struct worker_config_service *service = NULL;
+    if (fallback->service != NULL) {
+        service = exchange_pin_service(exchange, fallback->service);
+        if (service == NULL)
+            return false;
+        service = service_cache_secondary(first->target, service);
+    }
     /* With no endpoint in the region, the first failure is more informative. */
     if (service != NULL && first->target->is_strictly_local &&
         service->target->balance_set.member_count == 0)

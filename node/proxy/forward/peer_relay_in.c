@@ -140,12 +140,13 @@ enum reason peer_relay_in_admit(struct exchange *exchange,
         worker_metrics_relay(&worker->counts, RELAY_IN_UNKNOWN);
         return REASON_REGION_PATH;
     }
-    if (!has_capacity(exchange, &worker_config->services[target->number])) {
+    struct worker_config_service *service = exchange_pin_service(exchange, target->handle);
+    if (service == NULL || !has_capacity(exchange, service)) {
         worker_metrics_relay(&worker->counts, RELAY_IN_NO_CAPACITY);
         return REASON_REGION_PATH;
     }
     worker_metrics_relay(&worker->counts, RELAY_IN);
-    exchange->service = &worker_config->services[target->number];
+    exchange->service = service;
     exchange->relayed_service = exchange->service->live;
     atomic_fetch_add(&exchange->relayed_service->bulkhead.node->relayed_in_count, 1);
     worker->relayed_in_count++;

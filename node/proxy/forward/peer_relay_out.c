@@ -22,7 +22,7 @@
 /* A TCP connection cannot be relayed, because it has no header to name the service. */
 static bool may_be_relayed(const struct exchange *exchange)
 {
-    return exchange->worker_config->relay.target != NULL && !exchange->is_raw &&
+    return exchange->worker_config->relay != NULL && !exchange->is_raw &&
            !exchange->is_relayed_in && !exchange_is_relayed_out(exchange) &&
            exchange->held_is_all;
 }
@@ -76,7 +76,7 @@ static enum peer_relay_out take(struct exchange *exchange)
     exchange->is_counted_surplus = exchange->is_surplus;
     exchange->worker->surplus_count += exchange->is_surplus;
     worker_metrics_relay(counts, exchange->is_surplus ? RELAY_OUT_SURPLUS : RELAY_OUT);
-    fallback_change(exchange, &exchange->worker_config->relay);
+    fallback_change(exchange, exchange->worker_config->relay);
     bulkhead_queue_enter(exchange);
     return PEER_RELAY_OUT_TAKEN;
 }
@@ -90,7 +90,7 @@ enum peer_relay_out peer_relay_out_take(struct exchange *exchange)
 
 bool peer_relay_out_has_capacity(const struct exchange *exchange)
 {
-    const struct worker_config_service *relay = &exchange->worker_config->relay;
+    const struct worker_config_service *relay = exchange->worker_config->relay;
     const struct worker *worker = exchange->worker;
 
     if (!may_be_relayed(exchange) || exchange->plan->action != PLAN_PROXY ||

@@ -79,7 +79,7 @@ bool service_headroom_refuses(struct exchange *exchange)
     const struct headroom_usage limits = headroom_node_limits(worker),
                                 busy = headroom_node_busy(worker);
 
-    if (exchange->worker_config->service_count <
+    if (runtime_config_service_count(exchange->worker_config->runtime) <
             2 || /* there is no other Service to protect */
         (!is_too_much(busy.sockets, busy.sockets, limits.sockets) &&
          !is_too_much(busy.bytes, busy.bytes, limits.bytes)))

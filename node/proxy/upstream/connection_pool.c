@@ -27,6 +27,13 @@ static bool address_of(struct slice host, uint16_t port, struct address *ret)
     return address_is_numeric(whole) && address_parse(whole, ret, &err) == GW_OK;
 }
 
+bool connection_pool_needs_lookup(struct slice host)
+{
+    struct address address;
+
+    return !address_of(host, 1, &address);
+}
+
 struct endpoint *connection_pool_endpoint_ref(struct worker *worker, struct slice key,
                                               struct slice host, uint16_t port)
 {
@@ -277,6 +284,26 @@ static void service_free(struct worker *worker, struct service_live *service)
     free(service);
 }
 
+static bool may_free(const struct endpoint *endpoint)
+{
+    return endpoint->refs == 0 && endpoint->open_count == 0 &&
+           resolver_is_quiet(endpoint->resolver);
+}
+
+void connection_pool_endpoint_discard(struct endpoint *endpoint)
+{
+    connection_pool_endpoint_unref(endpoint);
+    if (may_free(endpoint))
+        endpoint_free(endpoint);
+}
+
+void connection_pool_service_discard(struct worker *worker, struct service_live *service)
+{
+    connection_pool_service_unref(worker, service);
+    if (service->refs == 0)
+        service_free(worker, service);
+}
+
 uint32_t connection_pool_idle_ms(const struct endpoint *endpoint, uint32_t most_ms)
 {
     const uint32_t own_ms = endpoint->idle_ms;
@@ -304,7 +331,7 @@ void connection_pool_sweep(struct worker *worker)
         struct endpoint *endpoint = container_of(link, struct endpoint, in_unused);
         if (now_ms - endpoint->unused_since_ms < UNUSED_MS)
             break; /* in order of time */
-        if (endpoint->open_count == 0 && resolver_is_quiet(endpoint->resolver))
+        if (may_free(endpoint))
             endpoint_free(endpoint);
     }
     list_each (&worker->pool.unused_services, link) {

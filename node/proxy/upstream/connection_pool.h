@@ -1,8 +1,8 @@
 /* A worker's upstream connection pool: its endpoints, and the idle connections to each.
  *
  * Endpoints and services are kept by key and name across configuration changes, so a
- * publish loses no connection and no measurement. A sweep frees those that no configuration
- * names any more. The worker's thread only. */
+ * publish loses no connection and no measurement. A sweep frees those that the service
+ * cache no longer references. The worker's thread only. */
 #ifndef GW_NODE_PROXY_UPSTREAM_CONNECTION_POOL_H
 #define GW_NODE_PROXY_UPSTREAM_CONNECTION_POOL_H
 
@@ -21,11 +21,12 @@
 struct client_info;
 struct resolver;
 struct upstream;
+struct worker_config_service;
 
 struct endpoint {
     struct slice key; /* owned */
     struct worker *worker;
-    unsigned refs;             /* worker configs that name it */
+    unsigned refs;             /* by entries of the service cache */
     struct endpoint_live live; /* shares its `suspicion` */
     struct reconnect reconnect;
     struct endpoint_counts counts;
@@ -54,7 +55,11 @@ struct endpoint {
     uint64_t unused_since_ms;
     /* See endpoint_drain.h. */
     struct list_link exchanges; /* whose attempt is under way here, by `at_endpoint` */
-    uint64_t joined, retire_ms; /* retire_ms 0: named by the newest config */
+    /* The entry of the newest config that names it; NULL: it was removed. */
+    const struct worker_config_service *owner;
+    uint64_t configured_by; /* the generation of the config that its settings are from */
+    uint64_t retire_ms;     /* when the drain time after its removal ends; 0: not begun */
+    struct list_link in_due;
     uint32_t drain_ms;
 };
 
@@ -74,6 +79,8 @@ struct service_live {
     uint64_t unused_since_ms;
 };
 
+/* Whether an endpoint's host is a name, and not an IP address or a UNIX socket. */
+bool connection_pool_needs_lookup(struct slice host);
 /* NULL: out of memory. Adds a reference. */
 struct endpoint *connection_pool_endpoint_ref(struct worker *worker, struct slice key,
                                               struct slice host, uint16_t port);
@@ -90,6 +97,10 @@ void connection_pool_set_protocol(struct endpoint *endpoint, uint8_t protocol,
 void connection_pool_endpoint_unref(struct endpoint *endpoint);
 struct service_live *connection_pool_service_ref(struct worker *worker, struct slice name);
 void connection_pool_service_unref(struct worker *worker, struct service_live *service);
+/* Like unref, but the measurements are not kept for a while. Call them only from a timer,
+ * when no caller is using the object. */
+void connection_pool_endpoint_discard(struct endpoint *endpoint);
+void connection_pool_service_discard(struct worker *worker, struct service_live *service);
 
 /* What a request needs of a connection. A connection that began with a PROXY protocol
  * header serves only that client's connection and ends with it. Otherwise the upstream

@@ -5,8 +5,8 @@
 
 #include "node/proxy/client_info/client_info.h"
 #include "node/proxy/upstream/connection_pool.h"
+#include "node/proxy/upstream/service_cache.h"
 #include "node/proxy/upstream/upstream_h2.h"
-#include "node/proxy/upstream/worker_config.h"
 
 void pin_set(struct upstream_conn *upstream_conn, const struct connection_request *request)
 {

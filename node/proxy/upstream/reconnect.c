@@ -132,8 +132,7 @@ static void on_due(struct deadline *deadline, uint64_t now_ms)
 
     if (!suspicion_is_refusing(endpoint->live.suspicion, now_ms))
         finish(&endpoint->reconnect);
-    else if (!endpoint->reconnect.is_enabled ||
-             endpoint->joined != endpoint->worker->pool.joined)
+    else if (!endpoint->reconnect.is_enabled || endpoint->owner == NULL)
         reconnect_stop(endpoint);
     else if (endpoint->reconnect.upstream != NULL)
         fail(endpoint);

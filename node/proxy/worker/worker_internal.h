@@ -52,17 +52,26 @@ struct worker_published {
     _Atomic uint64_t in_flight, begun, rejected, lag_ms, buffers, responded, failed;
 };
 
+/* See upstream/service_cache.h. */
+struct worker_service_cache {
+    struct worker_config_service **by_number; /* of the newest config; NULL: not cached */
+    uint32_t capacity;
+    uint32_t size;            /* of `entries`: Services plus their endpoints */
+    struct list_link entries; /* those of `by_number`, the least recently used first */
+    struct list_link retired; /* entries of older configs that are still pinned */
+    struct metric_cell *evictions;
+};
+
 /* See upstream/connection_pool.h. */
 struct worker_pool_state {
     struct table endpoints;           /* key -> struct endpoint */
     struct table services;            /* name -> struct service_live */
     struct list_link with_idle;       /* endpoints that hold idle connections */
-    struct list_link unused;          /* endpoints that no configuration names */
+    struct list_link unused;          /* endpoints without a reference */
     struct list_link unused_services; /* likewise */
     struct upstream_conn *free_conns;
-    /* See forward/endpoint_drain.h. */
-    uint64_t joined;    /* how many configurations were adopted so far */
-    uint64_t retire_ms; /* when the next endpoint's drain time ends; 0: none does */
+    struct worker_service_cache service_cache;
+    uint64_t generation; /* of the last worker config that was created */
 };
 
 /* Requests that wait for a slot or a connection. See forward/bulkhead_queue.h. */
