@@ -204,6 +204,7 @@ enum result runtime_config_compile(const struct catalog *catalog,
     if (result == GW_OK)
         result = compile_relay(&compile, err);
     arena_deinit(&compile.scratch);
+    cow_map_deinit(&compile.touched_services);
     table_deinit(&compile.addresses);
     table_deinit(&compile.secrets);
     if (result != GW_OK) {

@@ -3,14 +3,13 @@
  * "service/address:port". */
 #include "node/runtime_config/runtime_config_internal.h"
 
-static bool add_discovered(const struct compile *compile, struct table *seen,
+static bool add_discovered(struct compile *compile, struct table *seen,
                            const struct service_dns *dns,
                            const struct discovered_address *from,
                            struct compile_endpoint *ret_endpoint)
 {
-    struct arena *arena = &compile->runtime->arena;
     uint16_t port = dns->type == DNS_SRV ? from->port : dns->port;
-    struct slice text = discovered_text(arena, from, port);
+    struct slice text = discovered_text(&compile->scratch, from, port);
 
     if (text.data == NULL || table_get(seen, text) != NULL)
         return false;
@@ -61,11 +60,9 @@ struct compile_endpoint *compile_endpoints(struct compile *compile,
     return endpoints;
 }
 
-bool compile_dns_names(struct compile *compile, const struct service_spec *spec,
+bool compile_dns_names(struct arena *arena, const struct service_spec *spec,
                        struct target_service *service)
 {
-    struct arena *arena = &compile->runtime->arena;
-
     if (spec->dns.count == 0)
         return true;
     struct target_name *names = arena_alloc(arena, spec->dns.count * sizeof *names);

@@ -1,6 +1,4 @@
-/* Compiles a Service's circuit breaker rules and health check settings. Most Services use
- * the defaults, so a Service shares the previous one's settings if they are equal. Each
- * then costs one pointer. */
+/* Compiles a Service's circuit breaker rules and health check settings. */
 #include "node/runtime_config/runtime_config_internal.h"
 
 #define REQUEST_MS 15000 /* used if the Cluster's timeout is unlimited or too long */
@@ -21,29 +19,6 @@ static enum health_type type_of(const struct service_spec *spec)
     return spec->tls != NULL ? HEALTH_HTTPS : HEALTH_HTTP;
 }
 
-static bool is_same_trip(const struct trip_rules *a, const struct trip_rules *b)
-{
-    return a->has_default_ratio == b->has_default_ratio &&
-           a->has_default_run == b->has_default_run;
-}
-
-static bool is_same(const struct target_health_settings *a,
-                    const struct target_health_settings *b)
-{
-    return rules_equal(&a->rules, &b->rules) &&
-           is_same_trip(&a->rules.trip, &b->rules.trip) &&
-           a->panic_below == b->panic_below && a->request_ms == b->request_ms &&
-           a->type == b->type && slice_equal(a->path, b->path) &&
-           slice_equal(a->host, b->host) && slice_equal(a->method, b->method) &&
-           a->port == b->port && a->expect_count == b->expect_count &&
-           (a->expect_count == 0 ||
-            memcmp(a->expect, b->expect, a->expect_count * sizeof *a->expect) == 0) &&
-           a->interval_ms == b->interval_ms && a->timeout_ms == b->timeout_ms &&
-           a->fall == b->fall && a->rise == b->rise && a->probers == b->probers &&
-           a->is_interval_set == b->is_interval_set &&
-           a->is_timeout_set == b->is_timeout_set;
-}
-
 static const struct target_health_settings *keep(struct arena *arena,
                                                  const struct target_health_settings *watch)
 {
@@ -59,11 +34,14 @@ static const struct target_health_settings *keep(struct arena *arena,
     kept->host = arena_copy(arena, watch->host);
     kept->method = arena_copy(arena, watch->method);
     kept->expect = expect;
-    return kept;
+    return kept->path.data == NULL || kept->host.data == NULL || kept->method.data == NULL
+               ? NULL
+               : kept;
 }
 
-bool compile_health_settings(struct compile *compile, const struct service_spec *spec,
-                             uint64_t revision, struct target_service *service)
+bool compile_health_settings(struct compile *compile, struct arena *arena,
+                             const struct service_spec *spec, uint64_t revision,
+                             struct target_service *service)
 {
     const struct cluster_spec *cluster = catalog_settings(compile->catalog);
     const struct service_health *health = &spec->health;
@@ -93,8 +71,6 @@ bool compile_health_settings(struct compile *compile, const struct service_spec 
         .is_timeout_set = field_is_set(health, HEALTH_FIELD_TIMEOUT)};
     rules_of_service(&watch.rules, spec, &cluster->verdicts, service->endpoint_count, 0);
     service->revision = revision;
-    if (compile->watch == NULL || !is_same(compile->watch, &watch))
-        compile->watch = keep(&compile->runtime->arena, &watch);
-    service->watch = compile->watch;
+    service->watch = keep(arena, &watch);
     return service->watch != NULL;
 }

@@ -13,6 +13,8 @@
 #include "model/kinds/kind_listener.h"
 #include "resilience/breaker/egress_breaker.h"
 
+#include <stdlib.h>
+
 #define RELAY_CONNECT_MS 1000
 #define RELAY_IDLE_MS    60000
 #define RELAY_HEAD_BYTES (128u << 10)
@@ -27,20 +29,38 @@ static enum result no_memory(struct error *err)
     return error_set(err, GW_NO_MEMORY, "compile the relay to other gateways");
 }
 
-static enum result slot_of(struct compile *compile, struct slice before, struct slice after,
-                           struct health_slot **ret_slot, struct error *err)
+static struct slice load_key(struct compile *compile, struct slice node)
 {
-    return compile_slot(
-        compile,
-        arena_printf(&compile->scratch, "%.*s@%.*s", SLICE_ARG(before), SLICE_ARG(after)),
-        ret_slot, err);
+    return arena_printf(&compile->scratch, "@%.*s", SLICE_ARG(node));
 }
 
-static enum result compile_gateway(struct compile *compile,
+/* The other nodes as endpoints. Runtime configs share them until a node changes. */
+struct gateways {
+    struct cow_item item;
+    struct arena arena;
+    struct health_state *health_state; /* borrowed */
+    struct target_endpoint *endpoints; /* each holds a reference of its slot */
+    unsigned *regions;
+    uint64_t *node_ids;
+    uint32_t endpoint_count; /* less than node_count if an address is invalid */
+    size_t node_count;
+};
+
+static void gateways_free(struct cow_item *item)
+{
+    struct gateways *gateways = container_of(item, struct gateways, item);
+
+    for (uint32_t i = 0; i < gateways->endpoint_count; i++)
+        health_slot_unref(gateways->health_state, gateways->endpoints[i].health_state);
+    arena_deinit(&gateways->arena);
+    free(gateways);
+}
+
+static enum result compile_gateway(struct compile *compile, struct arena *arena,
                                    const struct relay_gateway *from,
                                    struct target_endpoint *to, struct error *err)
 {
-    struct arena *arena = &compile->runtime->arena;
+    const struct slice slot_key = load_key(compile, from->name);
     struct slice host;
 
     if (!host_port_parse(from->address, false, &host, &to->port))
@@ -54,32 +74,37 @@ static enum result compile_gateway(struct compile *compile,
     to->host = arena_copy(arena, host);
     to->id = hash_stable(to->key);
     to->weight = 1;
-    if (to->host.data == NULL || to->key.data == NULL)
+    if (to->host.data == NULL || to->key.data == NULL || slot_key.data == NULL)
         return no_memory(err);
-    return slot_of(compile, SLICE(""), from->name, &to->health_state, err);
+    to->health_state = health_slot_ref(compile->runtime->health_state, slot_key);
+    return to->health_state == NULL ? no_memory(err) : GW_OK;
 }
 
-static enum result compile_gateways(struct compile *compile,
-                                    struct runtime_config_relay *relay, struct error *err)
+static enum result build_gateways(struct compile *compile, struct error *err)
 {
     const struct compile_options *options = compile->options;
-    struct arena *arena = &compile->runtime->arena;
     const size_t count = options->gateway_count;
-    struct target_endpoint *endpoints =
-        arena_zalloc(arena, (count + 1) * sizeof *endpoints);
-    unsigned *regions = arena_zalloc(arena, (count + 1) * sizeof *regions);
+    struct gateways *gateways = calloc(1, sizeof *gateways);
 
-    uint64_t *ids = arena_zalloc(arena, (count + 1) * sizeof *ids);
-
-    if (endpoints == NULL || regions == NULL || ids == NULL)
+    if (gateways == NULL)
         return no_memory(err);
-    for (size_t i = 0; i < count; i++)
-        ids[i] = options->gateways[i].id;
-    relay->node_ids = ids;
-    relay->node_count = count;
+    struct arena *arena = &gateways->arena;
+    cow_item_init(&gateways->item, SLICE(""), gateways_free);
+    arena_init(arena, 0, 0);
+    compile->runtime->relay_gateways = &gateways->item;
+    gateways->health_state = options->health_state;
+    gateways->endpoints = arena_zalloc(arena, count * sizeof *gateways->endpoints);
+    gateways->regions = arena_zalloc(arena, count * sizeof *gateways->regions);
+    gateways->node_ids = arena_zalloc(arena, count * sizeof *gateways->node_ids);
+    gateways->node_count = count;
+    if (gateways->endpoints == NULL || gateways->regions == NULL ||
+        gateways->node_ids == NULL)
+        return no_memory(err);
     for (size_t i = 0; i < count; i++) {
-        struct target_endpoint *to = &endpoints[relay->service.endpoint_count];
-        enum result result = compile_gateway(compile, &options->gateways[i], to, err);
+        struct target_endpoint *to = &gateways->endpoints[gateways->endpoint_count];
+        enum result result =
+            compile_gateway(compile, arena, &options->gateways[i], to, err);
+        gateways->node_ids[i] = options->gateways[i].id;
         if (result == GW_INVALID) { /* skip this gateway and keep the others */
             compile_warn(compile, "relay: %s", err->text);
             *err = ERROR_NONE;
@@ -87,14 +112,59 @@ static enum result compile_gateways(struct compile *compile,
         }
         if (result != GW_OK)
             return result;
-        to->index = relay->service.endpoint_count;
-        regions[relay->service.endpoint_count++] =
+        to->index = gateways->endpoint_count;
+        gateways->regions[gateways->endpoint_count++] =
             slice_equal(to->region, options->node_region)
                 ? RELAY_HERE
                 : health_state_region(options->health_state, to->region);
     }
-    relay->service.endpoints = endpoints;
-    relay->regions = regions;
+    return GW_OK;
+}
+
+/* Gateways with an invalid address are compiled again, which repeats their warnings. */
+static bool has_same_gateways(const struct compile *compile)
+{
+    const struct compile_options *options = compile->options;
+    const struct runtime_config *previous = compile->previous;
+
+    if (previous == NULL || previous->relay_gateways == NULL ||
+        previous->health_state != options->health_state ||
+        !slice_equal(previous->node_region, options->node_region))
+        return false;
+    const struct gateways *before =
+        container_of(previous->relay_gateways, struct gateways, item);
+    if (before->node_count != options->gateway_count ||
+        before->endpoint_count != before->node_count)
+        return false;
+    for (size_t i = 0; i < before->node_count; i++) {
+        const struct relay_gateway *gateway = &options->gateways[i];
+        const struct target_endpoint *endpoint = &before->endpoints[i];
+        const size_t address_at = strlen(RUNTIME_CONFIG_RELAY "//") + endpoint->name.size;
+        if (gateway->id != before->node_ids[i] ||
+            !slice_equal(gateway->name, endpoint->name) ||
+            !slice_equal(gateway->region, endpoint->region) ||
+            !slice_equal(gateway->address, slice_from(endpoint->key, address_at)))
+            return false;
+    }
+    return true;
+}
+
+static enum result compile_gateways(struct compile *compile,
+                                    struct runtime_config_relay *relay, struct error *err)
+{
+    struct runtime_config *runtime = compile->runtime;
+
+    if (has_same_gateways(compile))
+        runtime->relay_gateways = cow_item_ref(compile->previous->relay_gateways);
+    else if (build_gateways(compile, err) != GW_OK)
+        return err->code;
+    const struct gateways *gateways =
+        container_of(runtime->relay_gateways, struct gateways, item);
+    relay->service.endpoints = gateways->endpoints;
+    relay->service.endpoint_count = gateways->endpoint_count;
+    relay->regions = gateways->regions;
+    relay->node_ids = gateways->node_ids;
+    relay->node_count = gateways->node_count;
     return GW_OK;
 }
 
@@ -113,7 +183,6 @@ static void init_relay(struct runtime_config_relay *relay,
     relay->service.retry_floor = 3;
     relay->service.ewma_decay_ms = 10000;
     relay->service.watch = &no_health_checks;
-    relay->service.number = runtime->service_count;
     relay->listener = (struct runtime_config_listener){
         .name = SLICE(RUNTIME_CONFIG_RELAY),
         .mode = LISTENER_HTTP,
@@ -167,7 +236,7 @@ static enum result compile_egress_breaker(struct compile *compile, struct error 
 
     egress_breaker_rules(&runtime->path_rules,
                          &catalog_settings(compile->catalog)->verdicts,
-                         runtime->service_count, 0);
+                         runtime_config_service_count(runtime), 0);
     return compile_slot(compile, EGRESS_BREAKER_NAME, &slot, err);
 }
 
@@ -193,7 +262,8 @@ enum result compile_relay(struct compile *compile, struct error *err)
     enum result result = compile_slot(compile, SLICE(RUNTIME_CONFIG_RELAY),
                                       &relay->service.health_state, err);
     if (result == GW_OK)
-        result = slot_of(compile, SLICE(""), options->node_name, &relay->self, err);
+        result =
+            compile_slot(compile, load_key(compile, options->node_name), &relay->self, err);
     if (result == GW_OK)
         result = compile_gateways(compile, relay, err);
     if (result == GW_OK)

@@ -1,5 +1,6 @@
-/* Compiles Services: their settings, their endpoints, and the order of the endpoints by
- * locality. */
+/* Compiles one Service: its settings, its endpoints, and the order of the endpoints by
+ * locality. The Service is laid out twice. The first pass, in the scratch arena, only
+ * measures it, so that its own arena is one block of the right size. */
 #include "node/runtime_config/runtime_config_internal.h"
 
 #include "base/hash.h"
@@ -10,6 +11,8 @@
 
 /* Where `connectTimeout` (field 19) is not set: just after the first SYN retransmission. */
 #define CONNECT_FAILOVER_MS 1100
+
+#define ARENA_OVERHEAD_BYTES 48u /* covers the header of a block */
 
 #define SPILL_DEFAULT 14000 /* for a node without a Region object */
 
@@ -63,6 +66,12 @@ static uint32_t rank_of(const struct compile *compile, const struct service_spec
     return rank == UINT32_MAX ? rank : rank * DISCOVERED_TIERS + endpoint->tier;
 }
 
+/* Most regions, zones and DNS names are empty, and take no memory. */
+static struct slice copy_text(struct arena *arena, struct slice text)
+{
+    return text.size == 0 ? SLICE("") : arena_copy(arena, text);
+}
+
 static bool compile_labels(struct arena *arena, const struct endpoint_spec *spec,
                            struct target_endpoint *ret_endpoint)
 {
@@ -82,11 +91,11 @@ static bool compile_labels(struct arena *arena, const struct endpoint_spec *spec
     return true;
 }
 
-static enum result compile_endpoint(struct compile *compile, struct slice service,
-                                    const struct endpoint_spec *spec,
+static enum result compile_endpoint(struct arena *arena, struct slice service,
+                                    const struct compile_endpoint *given,
                                     struct target_endpoint *ret_endpoint, struct error *err)
 {
-    struct arena *arena = &compile->runtime->arena;
+    const struct endpoint_spec *spec = &given->spec;
     struct slice host;
 
     if (!endpoint_address_parse(spec->address, &host, &ret_endpoint->port))
@@ -95,15 +104,19 @@ static enum result compile_endpoint(struct compile *compile, struct slice servic
                          SLICE_ARG(spec->name), SLICE_ARG(spec->address));
     ret_endpoint->key =
         arena_printf(arena, "%.*s/%.*s", SLICE_ARG(service), SLICE_ARG(spec->address));
-    ret_endpoint->name = arena_copy(arena, spec->name);
-    ret_endpoint->host = arena_copy(arena, host);
-    ret_endpoint->region = arena_copy(arena, spec->region);
-    ret_endpoint->zone = arena_copy(arena, spec->zone);
+    ret_endpoint->name = copy_text(arena, spec->name);
+    ret_endpoint->dns = copy_text(arena, given->dns);
+    ret_endpoint->host = copy_text(arena, host);
+    ret_endpoint->region = copy_text(arena, spec->region);
+    ret_endpoint->zone = copy_text(arena, spec->zone);
     ret_endpoint->id = hash_stable(ret_endpoint->key);
     ret_endpoint->weight = (unsigned)(spec->weight < 0 ? 0 : spec->weight);
-    if (ret_endpoint->zone.data == NULL || !compile_labels(arena, spec, ret_endpoint))
+    if (ret_endpoint->key.data == NULL || ret_endpoint->name.data == NULL ||
+        ret_endpoint->dns.data == NULL || ret_endpoint->host.data == NULL ||
+        ret_endpoint->region.data == NULL || ret_endpoint->zone.data == NULL ||
+        !compile_labels(arena, spec, ret_endpoint))
         return error_set(err, GW_NO_MEMORY, "compile endpoint");
-    return compile_slot(compile, ret_endpoint->key, &ret_endpoint->health_state, err);
+    return GW_OK;
 }
 
 struct bulkhead_limits compile_bulkhead(const struct bulkhead_spec *spec)
@@ -136,30 +149,21 @@ static struct concurrency_limits compile_concurrency(const struct service_concur
                                        .window = policy_ms((uint64_t)spec->window)};
 }
 
-static enum result compile_upstream_tls(struct compile *compile,
-                                        const struct resource *resource,
-                                        const struct service_spec *spec,
-                                        struct tls_upstream **ret_dial, struct error *err)
-{
-    const struct compile_tls *tls = compile->options->tls;
-
-    return tls == NULL ? GW_OK
-                       : tls->dial(tls->owner, compile->catalog, resource->name, spec,
-                                   ret_dial, err);
-}
-
 /* A Service without `tls` cannot configure a CA, so its HTTPS health checks do not verify
  * the certificate. */
-static enum result compile_check_tls(struct compile *compile,
-                                     const struct resource *resource,
-                                     const struct service_spec *spec,
-                                     struct tls_upstream **ret_dial, struct error *err)
+enum result compile_service_tls(struct compile *compile, const struct resource *resource,
+                                const struct service_spec *spec,
+                                struct tls_upstream **ret_dial, struct error *err)
 {
+    const struct compile_tls *tls = compile->options->tls;
     struct service_tls any = {.verify = VERIFY_NONE, .sni = spec->health.host};
     struct service_spec checked = *spec;
 
-    checked.tls = &any;
-    return compile_upstream_tls(compile, resource, &checked, ret_dial, err);
+    if (tls == NULL || (spec->tls == NULL && spec->health.type != HEALTH_HTTPS))
+        return GW_OK;
+    if (spec->tls == NULL)
+        checked.tls = &any;
+    return tls->dial(tls->owner, compile->catalog, resource->name, &checked, ret_dial, err);
 }
 
 /* Maps the Service's `proxyProtocol`: none, v1 or v2. */
@@ -189,24 +193,10 @@ static uint32_t mark_home(const struct balance_input *inputs, size_t count,
     return home_count;
 }
 
-static enum result compile_service(struct compile *compile, const struct resource *resource,
-                                   const struct service_spec *spec,
-                                   struct target_service *ret_service, struct error *err)
+static void compile_settings(const struct compile *compile, const struct service_spec *spec,
+                             size_t endpoint_count, struct target_service *ret_service)
 {
-    struct arena *arena = &compile->runtime->arena;
-    size_t count = 0;
-    const struct compile_endpoint *given = compile_endpoints(compile, spec, &count);
-    struct target_endpoint *endpoints =
-        arena_zalloc(arena, (count + 1) * sizeof *endpoints);
-    struct balance_input *inputs =
-        arena_alloc(&compile->scratch, (count + 1) * sizeof *inputs);
-
-    if (given == NULL || endpoints == NULL || inputs == NULL)
-        return error_set(err, GW_NO_MEMORY, "compile service");
     *ret_service = (struct target_service){
-        .name = arena_copy(arena, resource->name),
-        .endpoints = endpoints,
-        .endpoint_count = (uint32_t)count,
         .connect_timeout_ms = policy_ms(spec->connect_timeout_ms),
         .connect_failover_ms = field_is_set(spec, 19) ? 0 : CONNECT_FAILOVER_MS,
         .idle_ms = policy_ms(spec->pool.idle_ms),
@@ -232,7 +222,8 @@ static enum result compile_service(struct compile *compile, const struct resourc
         .panic = (uint8_t)spec->panic.mode,
         .is_panic_set = field_is_set(&spec->panic, 1) || field_is_set(&spec->panic, 2),
         .is_strictly_local = spec->locality == LOCALITY_STRICT,
-        .detects_hangs = spec->outlier.enabled && count > 1,
+        .detects_hangs = spec->outlier.enabled && endpoint_count > 1,
+        .buffers_requests = spec->buffer_requests,
     };
     /* A `failureRatio`, `consecutive` or `failures` that is set refers to `failures` alone.
      */
@@ -241,169 +232,145 @@ static enum result compile_service(struct compile *compile, const struct resourc
                                  !field_is_set(&spec->breaker, 7);
     for (size_t i = 0; i < spec->breaker.failures.count; i++)
         conditions_add(&ret_service->failures, spec->breaker.failures.items[i]);
-    enum result taken =
-        compile_slot(compile, ret_service->name, &ret_service->health_state, err);
-    if (taken != GW_OK)
-        return taken;
-    if (spec->hash != NULL) {
-        ret_service->hash_by = (uint8_t)spec->hash->by;
-        ret_service->hash_name = arena_copy(arena, spec->hash->name);
-        ret_service->hash_bound = spec->hash->bounded_load;
-    }
-    ret_service->buffers_requests = spec->buffer_requests;
-    if (spec->sticky != NULL) {
-        ret_service->sticky_cookie = arena_copy(arena, spec->sticky->cookie);
-        ret_service->sticky_ttl_s = spec->sticky->ttl_ms / 1000;
-        ret_service->sticky_secure = spec->sticky->secure;
-    }
-    for (size_t i = 0; i < count; i++) {
-        const struct endpoint_spec *endpoint = &given[i].spec;
-        endpoints[i].index = (uint32_t)i;
-        endpoints[i].dns = arena_copy(arena, given[i].dns);
-        enum result result =
-            compile_endpoint(compile, resource->name, endpoint, &endpoints[i], err);
-        if (result != GW_OK)
-            return result;
-        uint64_t region =
+}
+
+/* The inputs of one pass. */
+struct layout {
+    struct compile *compile;
+    const struct resource *resource;
+    const struct service_spec *spec;
+    const struct service_handle *handle;
+    struct service_context context;
+    const struct compile_endpoint *given;
+    size_t count;
+    struct balance_input *inputs; /* scratch space, one for each endpoint */
+    bool is_measuring;            /* takes no references, and builds no hash rings */
+};
+
+static enum result take_slot(const struct layout *layout, struct slice key,
+                             struct health_slot **ret_slot, struct error *err)
+{
+    if (layout->is_measuring)
+        return GW_OK;
+    *ret_slot = health_slot_ref(layout->compile->runtime->health_state, key);
+    return *ret_slot != NULL ? GW_OK
+                             : error_set(err, GW_NO_MEMORY, "allocate a health state slot");
+}
+
+static enum result lay_out_endpoints(const struct layout *layout, struct arena *arena,
+                                     struct target_service *service, struct error *err)
+{
+    const struct compile *compile = layout->compile;
+    struct target_endpoint *endpoints =
+        arena_zalloc(arena, layout->count * sizeof *endpoints);
+
+    if (endpoints == NULL)
+        return error_set(err, GW_NO_MEMORY, "compile service");
+    service->endpoints = endpoints;
+    service->endpoint_count = (uint32_t)layout->count;
+    for (uint32_t i = 0; i < layout->count; i++) {
+        struct target_endpoint *endpoint = &endpoints[i];
+        endpoint->index = i;
+        if (compile_endpoint(arena, service->name, &layout->given[i], endpoint, err) !=
+                GW_OK ||
+            take_slot(layout, endpoint->key, &endpoint->health_state, err) != GW_OK)
+            return err->code;
+        const uint64_t region =
             endpoint->region.size == 0
                 ? 0
                 : health_state_region_bit(compile->runtime->health_state, endpoint->region);
-        inputs[i] = (struct balance_input){endpoints[i].health_state, endpoints[i].weight,
-                                           rank_of(compile, spec, &given[i]),
-                                           endpoints[i].id, region};
+        layout->inputs[i] = (struct balance_input){
+            endpoint->health_state, endpoint->weight,
+            rank_of(compile, layout->spec, &layout->given[i]), endpoint->id, region};
     }
-    ret_service->home_count = mark_home(inputs, count, endpoints);
-    if (!compile_dns_names(compile, spec, ret_service) ||
-        !compile_health_settings(compile, spec, resource->mod_revision, ret_service) ||
-        !balance_set_build(arena, inputs, (uint32_t)count, spec->balance == BALANCE_HASH,
-                           &ret_service->balance_set))
+    service->home_count = mark_home(layout->inputs, layout->count, endpoints);
+    return balance_set_build(arena, layout->inputs, service->endpoint_count,
+                             layout->spec->balance == BALANCE_HASH && !layout->is_measuring,
+                             &service->balance_set)
+               ? GW_OK
+               : error_set(err, GW_NO_MEMORY, "compile service");
+}
+
+static enum result lay_out(const struct layout *layout, struct arena *arena,
+                           struct target_service *service, struct error *err)
+{
+    const struct service_spec *spec = layout->spec;
+
+    compile_settings(layout->compile, spec, layout->count, service);
+    service->handle = layout->is_measuring ? NULL : service_handle_ref(layout->handle);
+    service->name = layout->handle->name;
+    service->number = layout->handle->number;
+    service->route_count = layout->context.route_count;
+    service->is_auth_service = layout->context.is_auth_service;
+    if (spec->hash != NULL) {
+        service->hash_by = (uint8_t)spec->hash->by;
+        service->hash_name = copy_text(arena, spec->hash->name);
+        service->hash_bound = spec->hash->bounded_load;
+    }
+    if (take_slot(layout, service->name, &service->health_state, err) != GW_OK ||
+        lay_out_endpoints(layout, arena, service, err) != GW_OK)
+        return err->code;
+    if ((spec->hash != NULL && service->hash_name.data == NULL) ||
+        !compile_sticky_cookie(arena, spec, layout->context.shares_cookie, service) ||
+        !compile_dns_names(arena, spec, service) ||
+        !compile_health_settings(layout->compile, arena, spec,
+                                 layout->resource->mod_revision, service))
         return error_set(err, GW_NO_MEMORY, "compile service");
-    if (spec->tls != NULL && compile->options->tls == NULL)
-        compile_warn(
-            compile,
-            "tls: TLS is not available, so upstream connections are not encrypted");
-    if (spec->tls != NULL)
-        return compile_upstream_tls(compile, resource, spec, &ret_service->tls, err);
-    if (spec->health.type == HEALTH_HTTPS)
-        return compile_check_tls(compile, resource, spec, &ret_service->check_tls, err);
     return GW_OK;
 }
 
-enum result compile_services(struct compile *compile, struct error *err)
+/* Returns a Service with one reference and an arena with `size` more bytes, or NULL. */
+static struct compiled_service *service_new(const struct layout *layout, size_t size)
 {
-    struct runtime_config *runtime = compile->runtime;
-    const struct cluster_spec *cluster = catalog_cluster(compile->catalog);
-    const struct service_spec *defaults =
-        cluster == NULL ? NULL : &cluster->defaults.service;
-    const struct resource *resource;
-    size_t count = catalog_count(compile->catalog, KIND_SERVICE);
+    struct arena arena;
 
-    runtime->services =
-        arena_zalloc(&runtime->arena, (count + 1) * sizeof *runtime->services);
-    if (runtime->services == NULL)
-        return error_set(err, GW_NO_MEMORY, "compile services");
-    catalog_each(compile->catalog, KIND_SERVICE, resource)
-    {
-        struct service_spec spec = service_effective(resource->service, defaults);
-        compile->subject =
-            arena_printf(&compile->scratch, "Service/%.*s", SLICE_ARG(resource->name));
-        struct target_service *service = &runtime->services[runtime->service_count];
-        enum result result = compile_service(compile, resource, &spec, service, err);
-        service->number = runtime->service_count++;
-        service->owner = runtime;
-        service->handle = service_handle_new(resource->name, service->number);
-        if (service->handle == NULL)
-            result = error_set(err, GW_NO_MEMORY, "compile service");
-        if (result != GW_OK)
-            return error_wrap(err, "%.*s", SLICE_ARG(compile->subject));
-        arena_reset(&compile->scratch);
-    }
-    return compile_sticky_cookies(runtime, err);
-}
-
-const struct service_handle *compile_service_handle(const struct compile *compile,
-                                                    struct slice name)
-{
-    const struct target_service *service = runtime_config_service(compile->runtime, name);
-
-    return service == NULL ? NULL : service->handle;
-}
-
-bool compile_service_use(struct compile *compile, struct slice name, enum service_use use,
-                         int change)
-{
-    const struct service_handle *handle = compile_service_handle(compile, name);
-
-    if (handle == NULL)
-        return true;
-    struct target_service *service = &compile->runtime->services[handle->number];
-    if (use == SERVICE_USE_ROUTE)
-        service->route_count += (uint32_t)change;
-    service->is_auth_service |= use == SERVICE_USE_AUTH;
-    service->is_secondary |= use == SERVICE_USE_SECONDARY;
-    return true;
-}
-
-void compile_service_uses_reset(struct compile *compile)
-{
-    for (uint32_t i = 0; i < compile->runtime->service_count; i++) {
-        struct target_service *service = &compile->runtime->services[i];
-        service->route_count = 0;
-        service->is_auth_service = service->is_secondary = false;
-    }
-}
-
-uint32_t compile_service_route_count(const struct compile *compile, struct slice name)
-{
-    const struct target_service *service = runtime_config_service(compile->runtime, name);
-
-    return service == NULL ? 0 : service->route_count;
-}
-
-enum result compile_services_finish(struct compile *compile, struct error *err)
-{
-    struct runtime_config *runtime = compile->runtime;
-
-    for (uint32_t i = 0; i < runtime->service_count; i++) {
-        struct target_service *service = &runtime->services[i];
-        if (service->route_count > 2)
-            service->route_count = 2;
-        if (service->is_secondary && !compile_in_region(compile, &runtime->arena, service))
-            return error_set(err, GW_NO_MEMORY, "compile locality");
-    }
-    return GW_OK;
-}
-
-const struct target_service *target_service_ref(const struct target_service *service)
-{
-    if (service != NULL)
-        runtime_config_ref(service->owner);
+    arena_init(&arena, sizeof(struct compiled_service) + size + ARENA_OVERHEAD_BYTES, 0);
+    struct compiled_service *service = arena_zalloc(&arena, sizeof *service);
+    if (service == NULL)
+        return NULL;
+    cow_item_init(&service->item, layout->handle->name, compiled_service_free);
+    service->context = layout->context;
+    service->health_state = layout->compile->runtime->health_state;
+    service->tls = layout->compile->options->tls;
+    service->arena = arena;
     return service;
 }
 
-void target_service_unref(const struct target_service *service)
+enum result compile_service(struct compile *compile, const struct resource *resource,
+                            const struct service_spec *spec,
+                            const struct service_handle *handle,
+                            struct service_context context,
+                            struct compiled_service **ret_service, struct error *err)
 {
-    if (service != NULL)
-        runtime_config_unref(service->owner);
-}
+    struct layout layout = {compile, resource, spec, handle, context, .is_measuring = true};
+    struct target_service measured;
 
-const struct target_service *runtime_config_service_of(const struct runtime_config *runtime,
-                                                       const struct service_handle *handle)
-{
-    return handle == NULL ? NULL : &runtime->services[handle->number];
-}
-
-void runtime_config_diff_services(const struct runtime_config *before,
-                                  const struct runtime_config *after,
-                                  service_diff_fn report, void *context)
-{
-    if (before == after)
-        return;
-    for (uint32_t i = 0; before != NULL && i < before->service_count; i++)
-        report(context, &before->services[i],
-               runtime_config_service(after, before->services[i].name));
-    for (uint32_t i = 0; i < after->service_count; i++)
-        if (before == NULL ||
-            runtime_config_service(before, after->services[i].name) == NULL)
-            report(context, NULL, &after->services[i]);
+    layout.given = compile_endpoints(compile, spec, &layout.count);
+    layout.inputs = arena_alloc(&compile->scratch, layout.count * sizeof *layout.inputs);
+    if (layout.given == NULL || layout.inputs == NULL)
+        return error_set(err, GW_NO_MEMORY, "compile service");
+    const size_t used_before = compile->scratch.used;
+    enum result result = lay_out(&layout, &compile->scratch, &measured, err);
+    if (result != GW_OK)
+        return result;
+    struct compiled_service *service =
+        service_new(&layout, compile->scratch.used - used_before);
+    if (service == NULL)
+        return error_set(err, GW_NO_MEMORY, "compile service");
+    struct target_service *target = &service->target;
+    layout.is_measuring = false;
+    result = lay_out(&layout, &service->arena, target, err);
+    if (result == GW_OK)
+        result =
+            compile_service_tls(compile, resource, spec,
+                                spec->tls != NULL ? &target->tls : &target->check_tls, err);
+    if (result == GW_OK && context.is_secondary &&
+        !compile_in_region(compile, &service->arena, target))
+        result = error_set(err, GW_NO_MEMORY, "compile locality");
+    if (result != GW_OK) {
+        cow_item_unref(&service->item);
+        return result;
+    }
+    *ret_service = service;
+    return GW_OK;
 }

@@ -5,44 +5,21 @@
 #include "node/runtime_config/runtime_config_internal.h"
 
 #include "base/hash.h"
-#include "base/table.h"
 
-static void swap_names(struct target_service *service)
+bool compile_sticky_cookie(struct arena *arena, const struct service_spec *spec,
+                           bool shares_cookie, struct target_service *service)
 {
-    const struct slice configured = service->sticky_cookie;
-
-    service->sticky_cookie = service->sticky_other_cookie;
-    service->sticky_other_cookie = configured;
-}
-
-static bool name_cookie(struct runtime_config *runtime, struct table *first_users,
-                        struct target_service *service)
-{
-    const struct slice configured = service->sticky_cookie;
-    struct target_service *first = table_get(first_users, configured);
-
-    service->sticky_other_cookie =
-        arena_printf(&runtime->arena, "%.*s-%08x", SLICE_ARG(configured),
+    if (spec->sticky == NULL)
+        return true;
+    service->sticky_ttl_s = spec->sticky->ttl_ms / 1000;
+    service->sticky_secure = spec->sticky->secure;
+    if (spec->sticky->cookie.size == 0)
+        return true;
+    const struct slice configured = arena_copy(arena, spec->sticky->cookie);
+    const struct slice own =
+        arena_printf(arena, "%.*s-%08x", SLICE_ARG(spec->sticky->cookie),
                      (unsigned)(hash_stable(service->name) >> 32));
-    if (service->sticky_other_cookie.data == NULL)
-        return false;
-    if (first == NULL)
-        return table_put(first_users, configured, service);
-    if (slice_equal(first->sticky_cookie, configured))
-        swap_names(first);
-    swap_names(service);
-    return true;
-}
-
-enum result compile_sticky_cookies(struct runtime_config *runtime, struct error *err)
-{
-    struct table first_users; /* of each configured name */
-    bool has_memory = true;
-
-    table_init(&first_users);
-    for (uint32_t i = 0; i < runtime->service_count && has_memory; i++)
-        if (runtime->services[i].sticky_cookie.size > 0)
-            has_memory = name_cookie(runtime, &first_users, &runtime->services[i]);
-    table_deinit(&first_users);
-    return has_memory ? GW_OK : error_set(err, GW_NO_MEMORY, "compile sticky cookies");
+    service->sticky_cookie = shares_cookie ? own : configured;
+    service->sticky_other_cookie = shares_cookie ? configured : own;
+    return configured.data != NULL && own.data != NULL;
 }

@@ -37,8 +37,8 @@ void runtime_config_dispose(struct runtime_config *runtime)
         return;
     for (size_t i = 0; i < runtime->slot_count; i++)
         health_slot_unref(runtime->health_state, runtime->slots[i]);
-    for (uint32_t i = 0; i < runtime->service_count; i++)
-        service_handle_unref(runtime->services[i].handle);
+    service_set_deinit(&runtime->services);
+    cow_item_unref(runtime->relay_gateways);
     for (size_t i = 0; i < runtime->pattern_count; i++)
         pattern_free(runtime->patterns[i]);
     for (uint32_t i = 0; i < runtime->key_set_count; i++)
@@ -46,10 +46,6 @@ void runtime_config_dispose(struct runtime_config *runtime)
     if (runtime->tls != NULL) {
         for (uint32_t i = 0; i < runtime->listener_count; i++)
             runtime->tls->unserve(runtime->listeners[i].tls);
-        for (uint32_t i = 0; i < runtime->service_count; i++) {
-            runtime->tls->undial(runtime->services[i].tls);
-            runtime->tls->undial(runtime->services[i].check_tls);
-        }
         if (runtime->relay != NULL) {
             runtime->tls->unserve(runtime->relay->listener.tls);
             runtime->tls->undial(runtime->relay->service.tls);
@@ -103,35 +99,6 @@ runtime_config_listener_named(const struct runtime_config *runtime, struct slice
     if (runtime->relay != NULL && slice_equal(runtime->relay->listener.name, name))
         return &runtime->relay->listener;
     return NULL;
-}
-
-const struct target_service *runtime_config_service(const struct runtime_config *runtime,
-                                                    struct slice name)
-{
-    uint32_t low = 0, high = runtime->service_count;
-
-    while (low < high) {
-        uint32_t middle = low + (high - low) / 2;
-        int order = slice_compare(runtime->services[middle].name, name);
-        if (order == 0)
-            return &runtime->services[middle];
-        if (order < 0)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return NULL;
-}
-
-uint32_t runtime_config_service_count(const struct runtime_config *runtime)
-{
-    return runtime->service_count;
-}
-
-const struct target_service *runtime_config_service_at(const struct runtime_config *runtime,
-                                                       uint32_t index)
-{
-    return index < runtime->service_count ? &runtime->services[index] : NULL;
 }
 
 struct health_state *runtime_config_health_state(const struct runtime_config *runtime)

@@ -123,8 +123,6 @@ struct target_service {
     uint64_t revision; /* of its last change */
     uint32_t number;   /* of its handle */
     uint32_t name_count;
-    struct runtime_config *owner;
-    bool is_secondary; /* the fallback or the mirror of a route */
     const struct target_name *names;
     /* The same Service without other regions, if it is the fallback or the mirror of a
      * route and not strict itself (compile_locality.c); else NULL. */
@@ -508,6 +506,14 @@ uint32_t runtime_config_service_count(const struct runtime_config *runtime);
  * of names. */
 const struct target_service *runtime_config_service_at(const struct runtime_config *runtime,
                                                        uint32_t index);
+/* Iterates over the Services in the order of their names. */
+struct service_cursor {
+    const struct runtime_config *runtime;
+    struct cow_set_cursor at;
+};
+struct service_cursor runtime_config_services(const struct runtime_config *runtime);
+/* NULL after the last one. */
+const struct target_service *service_cursor_next(struct service_cursor *cursor);
 /* `before` is NULL for a new Service, and `after` for a deleted one. Otherwise both have
  * the same name. */
 typedef void (*service_diff_fn)(void *context, const struct target_service *before,

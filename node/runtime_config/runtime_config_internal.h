@@ -5,6 +5,7 @@
 
 #include "node/runtime_config/router/router.h"
 #include "node/runtime_config/runtime_config.h"
+#include "node/runtime_config/service_set.h"
 #include "node/runtime_config/unreadable.h"
 
 #include <stdatomic.h>
@@ -24,8 +25,7 @@ struct runtime_config {
     struct slice node_name, node_region, node_zone;
     struct runtime_config_settings settings;
 
-    struct target_service *services; /* by name */
-    uint32_t service_count;
+    struct service_set services;
     struct runtime_config_listener *listeners; /* by name */
     uint32_t listener_count;
     /* Listeners with the same policies share the plans of a route; the last class is that
@@ -47,6 +47,7 @@ struct runtime_config {
     struct breaker_rules path_rules;
     bool shares_rates;
     struct runtime_config_relay *relay; /* NULL: none */
+    struct cow_item *relay_gateways;    /* shares; see compile_relay.c */
     struct health_state *health_state;  /* borrowed; outlives all runtime configs */
     struct health_slot **slots;
     size_t slot_count, slot_capacity;
@@ -74,12 +75,13 @@ struct compile {
     const struct runtime_config *previous;   /* NULL: compile everything */
     const struct resource **class_listeners; /* one of each class; NULL: none */
     struct arena scratch;
-    const struct consumers *consumers;          /* NULL until the Consumers are compiled */
-    struct table addresses;                     /* addresses sections so far, by name */
-    struct table secrets;                       /* secret headers that were opened so far */
-    struct slice subject;                       /* "Route/hello", for warnings */
-    const struct target_health_settings *watch; /* of the previous Service */
-    const struct filter_chain *shared_chains;   /* see struct filter_compile */
+    const struct consumers *consumers; /* NULL until the Consumers are compiled */
+    struct table addresses;            /* addresses sections so far, by name */
+    struct table secrets;              /* secret headers that were opened so far */
+    struct slice subject;              /* "Route/hello", for warnings */
+    struct cow_map touched_services;   /* see compile_services.c */
+    bool has_lost_service_uses;        /* compile_service_uses_reset() ran out of memory */
+    const struct filter_chain *shared_chains; /* see struct filter_compile */
 };
 
 void compile_warn(struct compile *compile, const char *format, ...)
@@ -106,12 +108,13 @@ struct compile_endpoint *compile_endpoints(struct compile *compile,
                                            const struct service_spec *spec,
                                            size_t *ret_count);
 /* Copies the Service's DNS names. False: out of memory. */
-bool compile_dns_names(struct compile *compile, const struct service_spec *spec,
+bool compile_dns_names(struct arena *arena, const struct service_spec *spec,
                        struct target_service *service);
 /* compile_health.c: call it after the Service's endpoints are compiled. False: out of
  * memory. */
-bool compile_health_settings(struct compile *compile, const struct service_spec *spec,
-                             uint64_t revision, struct target_service *service);
+bool compile_health_settings(struct compile *compile, struct arena *arena,
+                             const struct service_spec *spec, uint64_t revision,
+                             struct target_service *service);
 /* compile_quotas.c; false: out of memory. */
 bool compile_quotas(struct compile *compile);
 /* compile_route.c; `plan` and `effective` as in struct filter_compile. */
@@ -154,6 +157,20 @@ void compile_service_uses_reset(struct compile *compile);
 uint32_t compile_service_route_count(const struct compile *compile, struct slice name);
 /* Completes the Services once all uses are known. Earlier steps see only their handles. */
 enum result compile_services_finish(struct compile *compile, struct error *err);
+/* compile_service.c: returns one reference. */
+enum result compile_service(struct compile *compile, const struct resource *resource,
+                            const struct service_spec *spec,
+                            const struct service_handle *handle,
+                            struct service_context context,
+                            struct compiled_service **ret_service, struct error *err);
+/* Returns the TLS context for the Service's requests, or else for its health checks. Leaves
+ * *ret_dial unchanged if neither needs one. */
+enum result compile_service_tls(struct compile *compile, const struct resource *resource,
+                                const struct service_spec *spec,
+                                struct tls_upstream **ret_dial, struct error *err);
+/* compile_sticky.c; false: out of memory. */
+bool compile_sticky_cookie(struct arena *arena, const struct service_spec *spec,
+                           bool shares_cookie, struct target_service *service);
 /* compile_locality.c: sets `in_region`. False: out of memory. */
 bool compile_in_region(struct compile *compile, struct arena *arena,
                        struct target_service *service);
@@ -174,8 +191,6 @@ uint64_t compile_plan_serial(void);
 enum result compile_plan(struct compile *compile, const struct resource *resource,
                          const struct router_route *route, struct plan *ret_plan,
                          struct error *err);
-/* Called once all services are compiled (compile_sticky.c). */
-enum result compile_sticky_cookies(struct runtime_config *runtime, struct error *err);
 
 /* Whether the route can serve TLS passthrough, where only the SNI is visible. A route with
  * other conditions, `respond` or `redirect` cannot: matched by host alone, it would accept

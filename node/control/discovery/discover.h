@@ -59,6 +59,8 @@ bool discover_is_settled(struct discover *discover);
 struct discovered *discover_known(struct discover *discover);
 /* Increases whenever the results change. */
 uint64_t discover_version(const struct discover *discover);
+/* Increases whenever a name is no longer tracked. */
+uint64_t discover_names_removed(const struct discover *discover);
 const struct discover_counts *discover_counts(struct discover *discover);
 
 /* The initial role is DISCOVER_ALONE. */
@@ -69,6 +71,8 @@ void discover_turn(struct discover *discover, enum discover_role role);
 typedef uint64_t (*discover_agreed_fn)(void *owner, struct slice name, bool is_srv,
                                        struct discover_set *ret_set);
 void discover_agree(struct discover *discover, discover_agreed_fn agreed, void *owner);
+/* The same for the names that were added since either was last called. */
+void discover_agree_new(struct discover *discover, discover_agreed_fn agreed, void *owner);
 /* Call it periodically to expire local results. */
 void discover_update(struct discover *discover);
 /* Visits the results that are not replicated yet. Return false to stop. */

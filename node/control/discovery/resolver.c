@@ -4,6 +4,7 @@
  * whatever is still not recorded. */
 #include "node/control/discovery/resolver.h"
 
+#include "base/hash.h"
 #include "base/log.h"
 #include "base/time.h"
 #include "base/unpack.h"
@@ -139,7 +140,7 @@ static uint64_t agreed(void *owner, struct slice name, bool is_srv,
     return record.mod_revision;
 }
 
-static void read_records(struct control *control, bool is_forced)
+static void read_records(struct control *control)
 {
     const struct node_entry *self = control_self(control);
     struct record mark = {.mod_revision = 0};
@@ -150,8 +151,13 @@ static void read_records(struct control *control, bool is_forced)
         return;
     reading.region = slice_from_string(self->region);
     record_get(reading.txn, DISCOVER_KEY, &mark);
-    if (is_forced || mark.mod_revision != resolver_state(control)->read_index)
+    const uint64_t region_hash = hash_stable(reading.region);
+    if (mark.mod_revision != resolver_state(control)->read_index ||
+        region_hash != resolver_state(control)->read_region_hash)
         discover_agree(control->discover, agreed, &reading);
+    else
+        discover_agree_new(control->discover, agreed, &reading);
+    resolver_state(control)->read_region_hash = region_hash;
     resolver_state(control)->read_index = mark.mod_revision;
     txn_abort(reading.txn);
 }
@@ -159,12 +165,12 @@ static void read_records(struct control *control, bool is_forced)
 /* Call it when the visible state advances. */
 static void resolver_visible(struct control *control)
 {
-    read_records(control, false);
+    read_records(control);
 }
 
 void resolver_read(struct control *control)
 {
-    read_records(control, true);
+    read_records(control);
 }
 
 /* ---- new results ---- */

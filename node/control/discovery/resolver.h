@@ -20,16 +20,18 @@ struct resolver_state {
     bool is_telling;               /* a report to the leader is in flight */
     uint64_t again_ms;             /* no further report before this time */
     uint64_t read_index;           /* of the records at the last read */
+    uint64_t read_region_hash;     /* of this node's region then */
     bool is_writing;               /* on the leader: an entry is in flight */
     uint64_t tidied_revision;      /* the configuration that records were compared with */
     size_t tidied_nodes;
+    uint64_t tidied_ms, tidied_names_removed;
 };
 
 enum resolver_availability { RESOLVER_UNKNOWN, RESOLVER_CAN, RESOLVER_AILS };
 
 /* Reports new results to the leader, if there are any. */
 void resolver_report(struct control *control);
-/* Reads the records again. Call it when the set of names changes. */
+/* Reads the records of new names. Call it when the set of names changes. */
 void resolver_read(struct control *control);
 
 /* Returns the module's state. */

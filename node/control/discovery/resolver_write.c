@@ -3,6 +3,7 @@
 
 #include "base/time.h"
 #include "base/unpack.h"
+#include "node/control/discovery/discover.h"
 #include "node/control/discovery/discover_record.h"
 #include "node/control/discovery/resolver.h"
 #include "raft/fsm/system.h"
@@ -136,6 +137,8 @@ static bool has_region(const struct control *control, struct slice region)
     return false;
 }
 
+#define TIDY_INTERVAL_MS 10000
+
 static bool find_unwanted(void *owner, struct slice key, const struct record *record)
 {
     struct search *search = owner;
@@ -175,6 +178,18 @@ static void tidied(struct control_call *call)
     control_call_free(call);
 }
 
+/* The comparison reads all Services and records. A new revision therefore causes one at
+ * once only if it removed a name that this node resolves; a witness resolves none. */
+static bool is_tidy_due(struct control *control)
+{
+    const struct resolver_state *resolver = resolver_state(control);
+
+    return resolver->tidied_nodes != control->nodes.count ||
+           (resolver->tidied_revision != control->visible->catalog.revision &&
+            control_now_ms(control) >= resolver->tidied_ms + TIDY_INTERVAL_MS) ||
+           resolver->tidied_names_removed != discover_names_removed(control->discover);
+}
+
 /* The catalog must be as new as the records. Otherwise the first result for a new Service
  * would be deleted. */
 void resolver_tidy(struct control *control)
@@ -186,8 +201,7 @@ void resolver_tidy(struct control *control)
     struct txn *txn;
 
     if (resolver->is_writing || control->visible == NULL || resolver->read_index == 0 ||
-        (resolver->tidied_revision == control->visible->catalog.revision &&
-         resolver->tidied_nodes == control->nodes.count))
+        !is_tidy_due(control))
         return;
     if (env_begin_read(control->env, &txn) != GW_OK)
         return;
@@ -199,6 +213,8 @@ void resolver_tidy(struct control *control)
         if (note_wanted(&search)) {
             resolver->tidied_revision = state.revision;
             resolver->tidied_nodes = control->nodes.count;
+            resolver->tidied_ms = control_now_ms(control);
+            resolver->tidied_names_removed = discover_names_removed(control->discover);
             record_walk(txn, DISCOVER_PREFIX, find_unwanted, &search);
             propose(control, txn, &draft, tidied, NULL);
         }

@@ -76,10 +76,11 @@ static bool silence_endpoints(struct planning *planning, struct slice region)
 {
     const struct runtime_config *runtime =
         publish_state(planning->request->control)->current;
+    struct service_cursor services =
+        runtime == NULL ? (struct service_cursor){0} : runtime_config_services(runtime);
+    const struct target_service *service;
 
-    for (uint32_t i = 0; runtime != NULL && i < runtime_config_service_count(runtime);
-         i++) {
-        const struct target_service *service = runtime_config_service_at(runtime, i);
+    while (runtime != NULL && (service = service_cursor_next(&services)) != NULL) {
         for (uint32_t k = 0; k < service->endpoint_count; k++) {
             const struct target_endpoint *endpoint = &service->endpoints[k];
             if (slice_equal(endpoint->region, region) &&

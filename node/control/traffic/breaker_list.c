@@ -243,11 +243,12 @@ static void emit_endpoint(struct listing *listing, struct slice service,
 
 static void list_endpoints(struct listing *listing)
 {
-    for (uint32_t i = 0;
-         listing->runtime != NULL && i < runtime_config_service_count(listing->runtime);
-         i++) {
-        const struct target_service *service =
-            runtime_config_service_at(listing->runtime, i);
+    const struct target_service *service;
+
+    if (listing->runtime == NULL)
+        return;
+    struct service_cursor services = runtime_config_services(listing->runtime);
+    while ((service = service_cursor_next(&services)) != NULL) {
         for (uint32_t k = 0; k < service->endpoint_count; k++) {
             const struct target_endpoint *endpoint = &service->endpoints[k];
             if (selector_matches_labels(listing->request->selector, endpoint->labels,
