@@ -1,9 +1,10 @@
-/* The set has two levels. With 100,000 items the list has about 1,500 pages, and copying
- * it takes 0.1 ms; modifying an unshared set takes a microsecond.
+/* The set is a B+ tree. A change copies the shared nodes on the path to its leaf: four of
+ * them among 100,000 items. An inner node has no keys; a search reads the last item below
+ * each child that it compares.
  *
- * Pages are filled completely when items arrive in order, as they do from the store.
- * Otherwise a full page is split in two. An empty page is freed, but neighbours are not
- * merged, so many deletions leave partly empty pages. That costs only memory. */
+ * Leaves are filled almost completely when items arrive in order, as they do from the
+ * store. Otherwise a full node is split in two. An empty node is freed, but neighbours are
+ * not merged, so many deletions leave partly empty nodes. That costs only memory. */
 #include "model/catalog/cow_set.h"
 
 #include "model/catalog/resource.h"
@@ -11,24 +12,27 @@
 #include <stdatomic.h>
 #include <stdlib.h>
 
-#define PAGE_ITEMS 96
+#define NODE_ITEMS 32
 
 struct item {
+    uint64_t order; /* unused in an inner node */
+    union {         /* a reference */
+        const struct resource *resource;
+        struct cow_set_node *child;
+    };
+};
+
+struct cow_set_node {
+    atomic_uint references;
+    uint16_t count;  /* at least 1 */
+    uint16_t height; /* 0: a leaf */
+    struct item items[NODE_ITEMS];
+};
+
+struct key {
     uint64_t order;
-    const struct resource *resource; /* a reference */
-};
-
-struct page {
-    atomic_uint references;
-    unsigned count;
-    struct item items[PAGE_ITEMS];
-};
-
-struct cow_set_body {
-    atomic_uint references;
-    size_t count; /* items */
-    size_t page_count, page_capacity;
-    struct page *pages[];
+    enum kind kind;
+    struct slice name;
 };
 
 uint64_t cow_set_name_order(struct slice name)
@@ -40,313 +44,318 @@ uint64_t cow_set_name_order(struct slice name)
     return order;
 }
 
+/* ---- references ---- */
+
+static struct cow_set_node *node_new(unsigned height)
+{
+    struct cow_set_node *node = malloc(sizeof *node);
+
+    if (node == NULL)
+        return NULL;
+    atomic_init(&node->references, 1);
+    node->count = 0;
+    node->height = (uint16_t)height;
+    return node;
+}
+
+static void node_ref(struct cow_set_node *node)
+{
+    atomic_fetch_add_explicit(&node->references, 1, memory_order_relaxed);
+}
+
+static void node_unref(struct cow_set_node *node)
+{
+    if (node == NULL ||
+        atomic_fetch_sub_explicit(&node->references, 1, memory_order_acq_rel) != 1)
+        return;
+    for (unsigned i = 0; i < node->count; i++)
+        if (node->height == 0)
+            resource_unref(node->items[i].resource);
+        else
+            node_unref(node->items[i].child);
+    free(node);
+}
+
+/* Replaces a shared node by a copy. Returns NULL, with nothing changed, if out of memory.
+ */
+static struct cow_set_node *own(struct cow_set_node **place)
+{
+    struct cow_set_node *old = *place;
+
+    if (atomic_load_explicit(&old->references, memory_order_acquire) == 1)
+        return old;
+    struct cow_set_node *node = node_new(old->height);
+    if (node == NULL)
+        return NULL;
+    node->count = old->count;
+    memcpy(node->items, old->items, old->count * sizeof old->items[0]);
+    for (unsigned i = 0; i < old->count; i++)
+        if (old->height == 0)
+            resource_ref(old->items[i].resource);
+        else
+            node_ref(old->items[i].child);
+    *place = node;
+    node_unref(old);
+    return node;
+}
+
 void cow_set_init(struct cow_set *cow_set)
 {
-    cow_set->body = NULL;
-}
-
-static bool is_last(atomic_uint *references)
-{
-    return atomic_fetch_sub_explicit(references, 1, memory_order_acq_rel) == 1;
-}
-
-static bool is_shared(atomic_uint *references)
-{
-    return atomic_load_explicit(references, memory_order_acquire) != 1;
-}
-
-static void page_unref(struct page *page)
-{
-    if (!is_last(&page->references))
-        return;
-    for (unsigned i = 0; i < page->count; i++)
-        resource_unref(page->items[i].resource);
-    free(page);
+    *cow_set = (struct cow_set){0};
 }
 
 void cow_set_deinit(struct cow_set *cow_set)
 {
-    struct cow_set_body *body = cow_set->body;
-
-    cow_set->body = NULL;
-    if (body == NULL || !is_last(&body->references))
-        return;
-    for (size_t i = 0; i < body->page_count; i++)
-        page_unref(body->pages[i]);
-    free(body);
+    node_unref(cow_set->body);
+    cow_set_init(cow_set);
 }
 
 void cow_set_share(const struct cow_set *cow_set, struct cow_set *ret_copy)
 {
     if (cow_set->body != NULL)
-        atomic_fetch_add_explicit(&cow_set->body->references, 1, memory_order_relaxed);
-    ret_copy->body = cow_set->body;
+        node_ref(cow_set->body);
+    *ret_copy = *cow_set;
 }
 
 size_t cow_set_count(const struct cow_set *cow_set)
 {
-    return cow_set->body == NULL ? 0 : cow_set->body->count;
-}
-
-/* ---- copy on write ---- */
-
-static struct page *page_new(void)
-{
-    struct page *page = malloc(sizeof *page);
-
-    if (page == NULL)
-        return NULL;
-    atomic_init(&page->references, 1);
-    page->count = 0;
-    return page;
-}
-
-/* Returns an unshared page list with capacity for one more page. Returns NULL, with
- * nothing changed, if out of memory. */
-static struct cow_set_body *own_body(struct cow_set *cow_set)
-{
-    struct cow_set_body *old = cow_set->body;
-    size_t count = old == NULL ? 0 : old->page_count;
-    size_t capacity = count + 1 + count / 4;
-    struct cow_set_body *body;
-
-    if (old != NULL && !is_shared(&old->references)) {
-        if (count < old->page_capacity)
-            return old;
-        body = realloc(old, sizeof *body + capacity * sizeof(struct page *));
-        if (body == NULL)
-            return NULL;
-    } else {
-        body = malloc(sizeof *body + capacity * sizeof(struct page *));
-        if (body == NULL)
-            return NULL;
-        atomic_init(&body->references, 1);
-        body->count = old == NULL ? 0 : old->count;
-        body->page_count = count;
-        for (size_t i = 0; i < count; i++) {
-            body->pages[i] = old->pages[i];
-            atomic_fetch_add_explicit(&body->pages[i]->references, 1, memory_order_relaxed);
-        }
-        cow_set_deinit(cow_set);
-    }
-    body->page_capacity = capacity;
-    cow_set->body = body;
-    return body;
-}
-
-static struct page *own_page(struct cow_set_body *body, size_t at)
-{
-    struct page *old = body->pages[at];
-
-    if (!is_shared(&old->references))
-        return old;
-    struct page *page = page_new();
-    if (page == NULL)
-        return NULL;
-    page->count = old->count;
-    for (unsigned i = 0; i < old->count; i++) {
-        page->items[i].order = old->items[i].order;
-        page->items[i].resource = resource_ref(old->items[i].resource);
-    }
-    body->pages[at] = page;
-    page_unref(old);
-    return page;
-}
-
-static void insert_page(struct cow_set_body *body, size_t at, struct page *page)
-{
-    memmove(&body->pages[at + 1], &body->pages[at],
-            (body->page_count - at) * sizeof(struct page *));
-    body->pages[at] = page;
-    body->page_count++;
+    return cow_set->count;
 }
 
 /* ---- finding ---- */
 
-static int compare(const struct item *item, uint64_t order, enum kind kind,
-                   struct slice name)
+static int compare(const struct item *item, const struct key *key)
 {
-    if (item->order != order)
-        return item->order < order ? -1 : 1;
-    if (item->resource->kind != kind)
-        return item->resource->kind < kind ? -1 : 1;
-    return slice_compare(item->resource->name, name);
+    if (item->order != key->order)
+        return item->order < key->order ? -1 : 1;
+    if (item->resource->kind != key->kind)
+        return item->resource->kind < key->kind ? -1 : 1;
+    return slice_compare(item->resource->name, key->name);
 }
 
-struct place {
-    size_t page;
-    unsigned at;
-    bool is_found;
-};
-
-/* Returns the item's position, or where to insert it: in the first page whose last item
- * is not smaller, or else at the end of the set. */
-static struct place find(const struct cow_set_body *body, uint64_t order, enum kind kind,
-                         struct slice name)
+/* Compares the last item at or below position `at`. */
+static int compare_at(const struct cow_set_node *node, unsigned at, const struct key *key)
 {
-    struct place place = {0};
-    size_t low = 0, high = body == NULL ? 0 : body->page_count;
+    while (node->height > 0) {
+        node = node->items[at].child;
+        at = node->count - 1u;
+    }
+    return compare(&node->items[at], key);
+}
+
+/* The first position that is not below `key`. If there is none, a leaf gives its end and an
+ * inner node its last child. */
+static unsigned find_in(const struct cow_set_node *node, const struct key *key)
+{
+    unsigned low = 0, high = node->count - (node->height > 0 ? 1u : 0u);
 
     while (low < high) {
-        size_t middle = (low + high) / 2;
-        const struct page *page = body->pages[middle];
-        if (compare(&page->items[page->count - 1], order, kind, name) < 0)
+        const unsigned middle = (low + high) / 2;
+        if (compare_at(node, middle, key) < 0)
             low = middle + 1;
         else
             high = middle;
     }
-    place.page = low;
-    if (body == NULL || low == body->page_count)
-        return place;
-    const struct page *page = body->pages[low];
-    unsigned first = 0, end = page->count;
-    while (first < end) {
-        unsigned middle = (first + end) / 2;
-        int difference = compare(&page->items[middle], order, kind, name);
-        if (difference == 0) {
-            place.at = middle;
-            place.is_found = true;
-            return place;
-        }
-        if (difference < 0)
-            first = middle + 1;
-        else
-            end = middle;
+    return low;
+}
+
+static const struct item *here(const struct cow_set_cursor *cursor)
+{
+    const struct cow_set_node *leaf = cursor->nodes[0];
+
+    return leaf == NULL || cursor->at[0] == leaf->count ? NULL
+                                                        : &leaf->items[cursor->at[0]];
+}
+
+/* Returns a cursor at the item with `key`, or where it would be inserted. */
+static struct cow_set_cursor find(const struct cow_set *cow_set, const struct key *key)
+{
+    struct cow_set_cursor cursor = {0};
+
+    for (const struct cow_set_node *node = cow_set->body; node != NULL;) {
+        const unsigned at = find_in(node, key);
+        cursor.nodes[node->height] = node;
+        cursor.at[node->height] = (uint8_t)at;
+        node = node->height == 0 ? NULL : node->items[at].child;
     }
-    place.at = first;
-    return place;
+    return cursor;
+}
+
+static bool is_at(const struct cow_set_cursor *cursor, const struct key *key)
+{
+    return here(cursor) != NULL && compare(here(cursor), key) == 0;
 }
 
 const struct resource *cow_set_get(const struct cow_set *cow_set, uint64_t order,
                                    enum kind kind, struct slice name)
 {
-    struct place place = find(cow_set->body, order, kind, name);
+    const struct key key = {order, kind, name};
+    const struct cow_set_cursor cursor = find(cow_set, &key);
 
-    return place.is_found ? cow_set->body->pages[place.page]->items[place.at].resource
-                          : NULL;
+    return is_at(&cursor, &key) ? here(&cursor)->resource : NULL;
 }
 
 /* ---- changing ---- */
 
-/* Returns a page with space for the new item, and adjusts `place` to match. */
-static struct page *make_room(struct cow_set_body *body, struct place *place)
+static void insert_item(struct cow_set_node *node, unsigned at, struct item item)
 {
-    if (place->page == body->page_count) { /* at the end: fill the last page first */
-        if (body->page_count > 0 && body->pages[body->page_count - 1]->count < PAGE_ITEMS) {
-            place->page--;
-            place->at = body->pages[place->page]->count;
-            return own_page(body, place->page);
-        }
-        struct page *page = page_new();
-        if (page != NULL)
-            insert_page(body, place->page, page);
-        place->at = 0;
-        return page;
+    memmove(&node->items[at + 1], &node->items[at], (node->count - at) * sizeof item);
+    node->items[at] = item;
+    node->count++;
+}
+
+/* Unshares the nodes on the cursor's path, and returns them by height. */
+static bool own_path(struct cow_set *cow_set, const struct cow_set_cursor *cursor,
+                     struct cow_set_node *ret_path[COW_SET_LEVELS])
+{
+    for (struct cow_set_node **place = &cow_set->body;;) {
+        struct cow_set_node *node = own(place);
+        if (node == NULL)
+            return false;
+        ret_path[node->height] = node;
+        if (node->height == 0)
+            return true;
+        place = &node->items[cursor->at[node->height]].child;
     }
-    struct page *page = own_page(body, place->page);
-    if (page == NULL || page->count < PAGE_ITEMS)
-        return page;
-    struct page *right = page_new();
-    if (right == NULL)
-        return NULL;
-    unsigned half = page->count / 2;
-    right->count = page->count - half;
-    memcpy(right->items, &page->items[half], right->count * sizeof right->items[0]);
-    page->count = half;
-    insert_page(body, place->page + 1, right);
-    if (place->at <= half)
-        return page;
-    place->page++;
-    place->at -= half;
-    return right;
+}
+
+/* Splits the highest of the full nodes that end the unshared `path`. Its parent has space.
+ */
+static bool split(struct cow_set *cow_set, const struct cow_set_cursor *cursor,
+                  struct cow_set_node *path[COW_SET_LEVELS])
+{
+    const unsigned top = cow_set->body->height;
+    unsigned height = 0;
+
+    while (height < top && path[height + 1]->count == NODE_ITEMS)
+        height++;
+    if (height + 1 == COW_SET_LEVELS)
+        return false;
+    struct cow_set_node *left = path[height], *right = node_new(height);
+    struct cow_set_node *parent = height == top ? node_new(height + 1) : path[height + 1];
+    if (right == NULL || parent == NULL) {
+        free(right);
+        if (height == top)
+            free(parent);
+        return false;
+    }
+    if (height == top) {
+        insert_item(parent, 0, (struct item){.child = left});
+        cow_set->body = parent;
+    }
+    const bool is_append = height == 0 && cursor->at[0] == NODE_ITEMS;
+    right->count = is_append ? 1 : NODE_ITEMS / 2;
+    left->count = (uint16_t)(NODE_ITEMS - right->count);
+    memcpy(right->items, &left->items[left->count], right->count * sizeof right->items[0]);
+    insert_item(parent, cursor->at[height + 1] + 1u, (struct item){.child = right});
+    return true;
 }
 
 bool cow_set_put(struct cow_set *cow_set, uint64_t order, const struct resource *resource)
 {
-    struct cow_set_body *body = own_body(cow_set);
+    const struct key key = {order, resource->kind, resource->name};
+    struct cow_set_node *path[COW_SET_LEVELS];
 
-    if (body == NULL)
+    if (cow_set->body == NULL && (cow_set->body = node_new(0)) == NULL)
         return false;
-    struct place place = find(body, order, resource->kind, resource->name);
-    struct page *page =
-        place.is_found ? own_page(body, place.page) : make_room(body, &place);
-    if (page == NULL)
-        return false;
-    struct item *item = &page->items[place.at];
-    const struct resource *old = NULL;
-    if (place.is_found) {
-        old = item->resource;
-    } else {
-        memmove(item + 1, item, (page->count - place.at) * sizeof *item);
-        page->count++;
-        body->count++;
+    for (;;) {
+        const struct cow_set_cursor cursor = find(cow_set, &key);
+        const bool is_found = is_at(&cursor, &key);
+        if (!own_path(cow_set, &cursor, path))
+            return false;
+        if (is_found) {
+            const struct resource *old = path[0]->items[cursor.at[0]].resource;
+            path[0]->items[cursor.at[0]].resource = resource_ref(resource);
+            resource_unref(old);
+            return true;
+        }
+        if (path[0]->count < NODE_ITEMS) {
+            insert_item(path[0], cursor.at[0],
+                        (struct item){.order = order, .resource = resource_ref(resource)});
+            cow_set->count++;
+            return true;
+        }
+        if (!split(cow_set, &cursor, path))
+            return false;
     }
-    *item = (struct item){order, resource_ref(resource)};
-    resource_unref(old);
-    return true;
 }
 
 bool cow_set_remove(struct cow_set *cow_set, uint64_t order, enum kind kind,
                     struct slice name, bool *ret_found)
 {
-    struct place place = find(cow_set->body, order, kind, name);
+    const struct key key = {order, kind, name};
+    const struct cow_set_cursor cursor = find(cow_set, &key);
+    struct cow_set_node *path[COW_SET_LEVELS];
 
-    *ret_found = place.is_found;
-    if (!place.is_found)
+    *ret_found = is_at(&cursor, &key);
+    if (!*ret_found)
         return true;
-    struct cow_set_body *body = own_body(cow_set);
-    struct page *page = body == NULL ? NULL : own_page(body, place.page);
-    if (page == NULL)
+    if (!own_path(cow_set, &cursor, path))
         return false;
-    struct item *item = &page->items[place.at];
-    resource_unref(item->resource);
-    page->count--;
-    body->count--;
-    memmove(item, item + 1, (page->count - place.at) * sizeof *item);
-    if (page->count > 0)
-        return true;
-    page_unref(page);
-    body->page_count--;
-    memmove(&body->pages[place.page], &body->pages[place.page + 1],
-            (body->page_count - place.page) * sizeof(struct page *));
+    resource_unref(path[0]->items[cursor.at[0]].resource);
+    cow_set->count--;
+    const unsigned top = cow_set->body->height;
+    for (unsigned height = 0; height <= top; height++) {
+        struct cow_set_node *node = path[height];
+        struct item *item = &node->items[cursor.at[height]];
+        node->count--;
+        memmove(item, item + 1, (size_t)(node->count - cursor.at[height]) * sizeof *item);
+        if (node->count > 0)
+            return true;
+        free(node);
+    }
+    cow_set->body = NULL;
     return true;
 }
 
 /* ---- walking ---- */
 
+/* Moves to the first item below the position at `height`. */
+static void descend(struct cow_set_cursor *cursor, unsigned height)
+{
+    for (; height > 0; height--) {
+        cursor->nodes[height - 1] = cursor->nodes[height]->items[cursor->at[height]].child;
+        cursor->at[height - 1] = 0;
+    }
+}
+
+/* Moves past everything in the cursor's node at `height`. */
+static void leave_node(struct cow_set_cursor *cursor, unsigned height)
+{
+    while (++height < COW_SET_LEVELS && cursor->nodes[height] != NULL)
+        if (++cursor->at[height] < cursor->nodes[height]->count) {
+            descend(cursor, height);
+            return;
+        }
+    cursor->nodes[0] = NULL;
+}
+
 struct cow_set_cursor cow_set_first(const struct cow_set *cow_set)
 {
-    return (struct cow_set_cursor){.body = cow_set->body};
+    struct cow_set_cursor cursor = {0};
+
+    if (cow_set->body != NULL) {
+        cursor.nodes[cow_set->body->height] = cow_set->body;
+        descend(&cursor, cow_set->body->height);
+    }
+    return cursor;
 }
 
 struct cow_set_cursor cow_set_seek(const struct cow_set *cow_set, uint64_t order)
 {
-    struct place place = find(cow_set->body, order, (enum kind)0, (struct slice){"", 0});
-
-    return (struct cow_set_cursor){cow_set->body, place.page, place.at};
-}
-
-static const struct item *here(const struct cow_set_cursor *cursor)
-{
-    if (cursor->body == NULL || cursor->page == cursor->body->page_count)
-        return NULL;
-    return &cursor->body->pages[cursor->page]->items[cursor->at];
+    return find(cow_set, &(struct key){order, (enum kind)0, {"", 0}});
 }
 
 static const struct resource *go_on(struct cow_set_cursor *cursor, const struct item *item)
 {
-    if (++cursor->at == cursor->body->pages[cursor->page]->count) {
-        cursor->page++;
-        cursor->at = 0;
-    }
+    if (++cursor->at[0] == cursor->nodes[0]->count)
+        leave_node(cursor, 0);
     return item->resource;
 }
 
 const struct resource *cow_set_next(struct cow_set_cursor *cursor)
 {
-    const struct item *item = here(cursor);
-
-    return item == NULL ? NULL : go_on(cursor, item);
+    return cow_set_next_until(cursor, UINT64_MAX);
 }
 
 const struct resource *cow_set_next_of(struct cow_set_cursor *cursor, uint64_t order)
@@ -356,10 +365,36 @@ const struct resource *cow_set_next_of(struct cow_set_cursor *cursor, uint64_t o
     return item == NULL || item->order != order ? NULL : go_on(cursor, item);
 }
 
-static bool is_at_shared_page(const struct cow_set_cursor *a,
-                              const struct cow_set_cursor *b)
+const struct resource *cow_set_next_until(struct cow_set_cursor *cursor, uint64_t last)
 {
-    return a->at == 0 && b->at == 0 && here(a) != NULL && here(a) == here(b);
+    const struct item *item = here(cursor);
+
+    return item == NULL || item->order > last ? NULL : go_on(cursor, item);
+}
+
+bool cow_set_peek(const struct cow_set_cursor *cursor, uint64_t *ret_order)
+{
+    const struct item *item = here(cursor);
+
+    if (item != NULL)
+        *ret_order = item->order;
+    return item != NULL;
+}
+
+/* If both cursors are in the same place of a shared node, moves them past the largest such
+ * node. */
+static bool skip_shared(struct cow_set_cursor *a, struct cow_set_cursor *b)
+{
+    unsigned levels = 0;
+
+    while (levels < COW_SET_LEVELS && a->nodes[levels] != NULL &&
+           a->nodes[levels] == b->nodes[levels] && a->at[levels] == b->at[levels])
+        levels++;
+    if (levels == 0)
+        return false;
+    leave_node(a, levels - 1);
+    leave_node(b, levels - 1);
+    return true;
 }
 
 bool cow_set_diff(const struct cow_set *before, const struct cow_set *after,
@@ -367,20 +402,21 @@ bool cow_set_diff(const struct cow_set *before, const struct cow_set *after,
 {
     struct cow_set_cursor old_at = cow_set_first(before), new_at = cow_set_first(after);
 
-    while (before->body != after->body) {
-        for (; is_at_shared_page(&old_at, &new_at); old_at.page++)
-            new_at.page++;
+    for (;;) {
+        if (skip_shared(&old_at, &new_at))
+            continue;
         const struct item *old = here(&old_at), *new = here(&new_at);
+        int order = old == NULL ? 1 : -1;
         if (old == NULL && new == NULL)
-            break;
-        const int order = old == NULL   ? 1
-                          : new == NULL ? -1
-                                        : compare(old, new->order, new->resource->kind,
-                                                  new->resource->name);
+            return true;
+        if (old != NULL && new != NULL)
+            order = old->order == new->order && old->resource == new->resource
+                        ? 0
+                        : compare(old, &(struct key){new->order, new->resource->kind,
+                                                     new->resource->name});
         const struct resource *removed = order <= 0 ? go_on(&old_at, old) : NULL;
         const struct resource *added = order >= 0 ? go_on(&new_at, new) : NULL;
         if (removed != added && !report(context, removed, added))
             return false;
     }
-    return true;
 }

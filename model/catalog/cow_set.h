@@ -1,19 +1,20 @@
 /* A sorted copy-on-write set of resources.
  *
- * Items are stored in pages under one page list, and both are reference-counted. Copying
- * a set increments one count. Modifying a shared set copies the list and the affected
- * page; unshared parts are modified in place. One thread modifies a set; after that, any
- * thread may read and copy it. */
+ * Items are stored in a tree of reference-counted nodes. Copying a set increments one
+ * count. Modifying a shared set copies the path to the affected item; unshared nodes are
+ * modified in place. One thread modifies a set; after that, any thread may read and copy
+ * it. */
 #ifndef GW_MODEL_CATALOG_COW_SET_H
 #define GW_MODEL_CATALOG_COW_SET_H
 
 #include "model/schema/kind.h"
 
 struct resource;
-struct cow_set_body;
+struct cow_set_node;
 
 struct cow_set {
-    struct cow_set_body *body; /* NULL: empty */
+    struct cow_set_node *body; /* the root; NULL: empty */
+    size_t count;
 };
 
 /* Items are sorted by `order`, then kind, then name. A set that is searched by name uses
@@ -36,10 +37,11 @@ bool cow_set_remove(struct cow_set *cow_set, uint64_t order, enum kind kind,
 const struct resource *cow_set_get(const struct cow_set *cow_set, uint64_t order,
                                    enum kind kind, struct slice name);
 
-struct cow_set_cursor {
-    const struct cow_set_body *body;
-    size_t page;
-    unsigned at;
+#define COW_SET_LEVELS 8
+
+struct cow_set_cursor { /* the path to an item, from its leaf up */
+    const struct cow_set_node *nodes[COW_SET_LEVELS];
+    uint8_t at[COW_SET_LEVELS];
 };
 struct cow_set_cursor cow_set_first(const struct cow_set *cow_set);
 /* Returns a cursor before the first item whose order is at least `order`. */
@@ -48,13 +50,17 @@ struct cow_set_cursor cow_set_seek(const struct cow_set *cow_set, uint64_t order
 const struct resource *cow_set_next(struct cow_set_cursor *cursor);
 /* Like cow_set_next(), but returns NULL at an item of another order. */
 const struct resource *cow_set_next_of(struct cow_set_cursor *cursor, uint64_t order);
+/* Like cow_set_next(), but returns NULL at an item whose order is above `last`. */
+const struct resource *cow_set_next_until(struct cow_set_cursor *cursor, uint64_t last);
+/* Reads the order of the next item without advancing. Returns false at the end. */
+bool cow_set_peek(const struct cow_set_cursor *cursor, uint64_t *ret_order);
 
 /* Reports one difference. `before` is NULL for an addition, and `after` for a removal.
  * Returning false ends the walk. */
 typedef bool (*cow_set_diff_fn)(void *context, const struct resource *before,
                                 const struct resource *after);
 /* Reports, in order, the items that are not the same object in both sets, and skips shared
- * pages. Returns false if `report` did. */
+ * nodes. Returns false if `report` did. */
 bool cow_set_diff(const struct cow_set *before, const struct cow_set *after,
                   cow_set_diff_fn report, void *context);
 

@@ -4,7 +4,7 @@
 #include "base/rng.h"
 #include "model/catalog/cow_set.h"
 
-#define NAMES  700
+#define NAMES  2100 /* three levels */
 #define STEPS  20000
 #define COPIES 8
 
