@@ -1,13 +1,17 @@
 /* Decodes, packs and prints resources.
  *
  * A record's value is [format, created, updated, by, labels, annotations, spec]. Further
- * elements, written by a newer version, are skipped. */
+ * elements, written by a newer version, are skipped.
+ *
+ * The catalog's resources all come from records. Such a resource is unpacked into a scratch
+ * arena and then copied into one allocation of the exact size. */
 #include "model/catalog/resource.h"
 
 #include "base/time.h"
 #include "base/unpack.h"
 #include "model/catalog/resource_emit.h"
 #include "model/formats/units.h"
+#include "model/schema/schema_copy.h"
 #include "model/schema/schema_macros.h"
 
 #include <stdio.h>
@@ -402,32 +406,59 @@ static bool unpack(struct resource *resource, void *spec, struct slice value,
                          err) == GW_OK;
 }
 
+static void copy_members(struct schema_copy *copy, struct resource *resource)
+{
+    const size_t name_at = resource->key.size - resource->name.size;
+
+    resource->spec = schema_copy_object(copy, kind_schema(resource->kind), resource->spec);
+    resource->key = schema_copy_text(copy, resource->key);
+    resource->name = slice_from(resource->key, name_at);
+    resource->updated_by = schema_copy_text(copy, resource->updated_by);
+    resource->labels.items =
+        schema_copy_pairs(copy, resource->labels.items, resource->labels.count);
+    resource->annotations.items =
+        schema_copy_pairs(copy, resource->annotations.items, resource->annotations.count);
+}
+
+/* Returns a copy in one allocation, with an empty arena. NULL: out of memory. */
+static struct resource *copy_compactly(struct resource *scratch)
+{
+    struct schema_copy copy = {0};
+
+    copy_members(&copy, scratch);
+    struct resource *resource = malloc(sizeof *resource + schema_copy_size(&copy));
+    if (resource == NULL)
+        return NULL;
+    *resource = *scratch;
+    arena_init(&resource->arena, 0, ARENA_LIMIT);
+    schema_copy_begin(&copy, resource + 1);
+    copy_members(&copy, resource);
+    return resource;
+}
+
 struct resource *resource_unpack(struct slice key, struct slice value,
                                  uint64_t create_revision, uint64_t mod_revision,
                                  struct error *err)
 {
-    enum kind kind;
+    struct resource scratch = {
+        .create_revision = create_revision, .mod_revision = mod_revision, .references = 1};
+    struct resource *resource = NULL;
     struct slice name;
-    if (!resource_key_parse(key, &kind, &name)) {
+
+    if (!resource_key_parse(key, &scratch.kind, &name)) {
         error_set(err, GW_DAMAGED, "record '%.*s' is not a resource", SLICE_ARG(key));
         return NULL;
     }
-    struct resource *resource = resource_new(kind);
-    void *spec =
-        resource == NULL ? NULL : arena_alloc(&resource->arena, kind_schema(kind)->size);
-    if (spec == NULL || !set_name(resource, name)) {
-        error_set(err, GW_NO_MEMORY, "unpack '%.*s'", SLICE_ARG(key));
-        resource_unref(resource);
-        return NULL;
-    }
-    if (!unpack(resource, spec, value, err)) {
+    scratch.key = key;
+    scratch.name = name;
+    arena_init(&scratch.arena, 0, ARENA_LIMIT);
+    void *spec = arena_alloc(&scratch.arena, kind_schema(scratch.kind)->size);
+    scratch.spec = spec;
+    if (spec != NULL && !unpack(&scratch, spec, value, err))
         error_wrap(err, "unpack '%.*s'", SLICE_ARG(key));
-        resource_unref(resource);
-        return NULL;
-    }
-    resource->spec = spec;
-    resource->create_revision = create_revision;
-    resource->mod_revision = mod_revision;
+    else if (spec == NULL || (resource = copy_compactly(&scratch)) == NULL)
+        error_set(err, GW_NO_MEMORY, "unpack '%.*s'", SLICE_ARG(key));
+    arena_deinit(&scratch.arena);
     return resource;
 }
 
