@@ -1,10 +1,10 @@
 /* Findings for stored objects that fail the review (model/review/review.h).
  *
- * A small configuration is reviewed when findings are collected. A large one is reviewed on
- * the pool after each change, with pauses that keep the cost near 2% of a core, so its
- * findings can lag behind. */
+ * A small configuration is reviewed in full when findings are collected. In a large one,
+ * the changed objects are reviewed on the pool, with pauses that keep the cost near 2% of a
+ * core. A full pass follows a change only after FULL_DELAY_MS for each object, which keeps
+ * its cost near 0.2% at every size. */
 #include "base/time.h"
-#include "model/review/review.h"
 #include "node/control/doctor/findings.h"
 #include "node/control/doctor/findings_state.h"
 
@@ -13,18 +13,22 @@
 
 #define INLINE_OBJECTS_MAX 1000
 #define PAUSE_FACTOR       50
+#define FULL_DELAY_MS      2
 
 struct review_pass {
     struct job job;
     struct control *control;
     struct catalog_version *catalog_version;
     struct findings *findings;
+    struct stored_review *stored;
     uint64_t took_ms;
+    bool is_full;
 };
 
-static void add_problem(struct findings *findings, const struct resource *resource,
+static void add_problem(void *context, const struct resource *resource,
                         const struct problem *problem)
 {
+    struct findings *findings = context;
     char object[RESOURCE_KEY_MAX], next[sizeof findings->items[0].next];
 
     snprintf(object, sizeof object, "%.*s", SLICE_ARG(resource->key));
@@ -38,39 +42,30 @@ static void add_problem(struct findings *findings, const struct resource *resour
 }
 
 /* Any thread. NULL: out of memory. */
-static struct findings *review_catalog(const struct catalog *stored)
+static struct findings *review_catalog(struct stored_review *stored,
+                                       const struct catalog *catalog, bool is_full)
 {
     struct findings *findings = calloc(1, sizeof *findings);
-    const struct resource *resource;
-    struct catalog catalog;
 
-    catalog_clone(stored, &catalog);
-    if (findings == NULL || !catalog_index(&catalog)) {
-        catalog_deinit(&catalog);
-        free(findings);
-        return NULL;
-    }
-    for (int kind = 0; kind < KIND_COUNT; kind++)
-        catalog_each(&catalog, kind, resource)
-        {
-            struct diagnostics diagnostics;
-            diagnostics_init(&diagnostics);
-            review_stored(&catalog, resource, &diagnostics);
-            for (size_t i = 0; i < diagnostics.count; i++)
-                add_problem(findings, resource, &diagnostics.items[i]);
-            diagnostics_deinit(&diagnostics);
-        }
-    catalog_deinit(&catalog);
-    return findings;
+    if (findings != NULL &&
+        stored_review_update(stored, catalog, is_full, add_problem, findings))
+        return findings;
+    free(findings);
+    return NULL;
 }
 
-static bool is_small(const struct catalog *catalog)
+static size_t count_objects(const struct catalog *catalog)
 {
     size_t count = 0;
 
     for (int kind = 0; kind < KIND_COUNT; kind++)
         count += catalog_count(catalog, kind);
-    return count <= INLINE_OBJECTS_MAX;
+    return count;
+}
+
+static bool is_small(const struct catalog *catalog)
+{
+    return count_objects(catalog) <= INLINE_OBJECTS_MAX;
 }
 
 static bool is_due(const struct control *control)
@@ -87,6 +82,10 @@ static void keep(struct review_state *state, struct findings *findings, uint64_t
     free(state->findings);
     state->findings = findings;
     state->revision = revision;
+    if (state->stored.is_complete)
+        state->partial_since_ms = 0;
+    else if (state->partial_since_ms == 0)
+        state->partial_since_ms = time_monotonic_ms();
 }
 
 static void pass_run(struct job *job)
@@ -94,7 +93,8 @@ static void pass_run(struct job *job)
     struct review_pass *pass = job->owner;
     const uint64_t began_ms = time_monotonic_ms();
 
-    pass->findings = review_catalog(&pass->catalog_version->catalog);
+    pass->findings =
+        review_catalog(pass->stored, &pass->catalog_version->catalog, pass->is_full);
     pass->took_ms = time_monotonic_ms() - began_ms;
 }
 
@@ -114,14 +114,22 @@ static void pass_done(struct job *job)
 static void doctor_review_tick(struct control *control)
 {
     struct review_state *state = &findings_state(control)->review;
+    const uint64_t now_ms = time_monotonic_ms();
 
-    if (state->is_running || !is_due(control) || is_small(&control->visible->catalog) ||
-        time_monotonic_ms() < state->next_ms)
+    if (state->is_running || control->visible == NULL || now_ms < state->next_ms)
+        return;
+    const struct catalog *catalog = &control->visible->catalog;
+    const bool is_full =
+        state->partial_since_ms != 0 &&
+        now_ms >= state->partial_since_ms + count_objects(catalog) * FULL_DELAY_MS;
+    if (!is_full && (!is_due(control) || is_small(catalog)))
         return;
     struct review_pass *pass = calloc(1, sizeof *pass);
     if (pass == NULL)
         return;
     pass->control = control;
+    pass->stored = &state->stored;
+    pass->is_full = is_full;
     pass->catalog_version = catalog_version_ref(control->visible);
     state->is_running = true;
     job_start(&pass->job, control->loop, pass_run, pass_done, pass);
@@ -132,8 +140,8 @@ void doctor_check_review(struct findings *findings)
     struct control *control = findings->control;
     struct review_state *state = &findings_state(control)->review;
 
-    if (is_due(control) && is_small(&control->visible->catalog))
-        keep(state, review_catalog(&control->visible->catalog),
+    if (!state->is_running && is_due(control) && is_small(&control->visible->catalog))
+        keep(state, review_catalog(&state->stored, &control->visible->catalog, true),
              control->visible->catalog.revision);
     if (state->findings != NULL)
         findings_merge(findings, state->findings);

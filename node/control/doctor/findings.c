@@ -234,6 +234,7 @@ static void on_deinit(struct control *control)
 
     free(state->own);
     free(state->review.findings);
+    stored_review_deinit(&state->review.stored);
     findings_scan_deinit(&state->services);
 }
 

@@ -2,6 +2,7 @@
 #ifndef GW_NODE_CONTROL_DOCTOR_FINDINGS_STATE_H
 #define GW_NODE_CONTROL_DOCTOR_FINDINGS_STATE_H
 
+#include "model/review/stored_review.h"
 #include "node/control/doctor/findings_scan.h"
 
 #include <stdbool.h>
@@ -16,9 +17,11 @@ struct late_checks {
 bool late_checks_update(struct late_checks *late, uint64_t total, uint64_t now_ms);
 
 struct review_state {
-    struct findings *findings; /* owned; NULL before the first pass */
-    uint64_t revision;         /* the revision that was reviewed */
-    uint64_t next_ms;          /* no pass starts on the pool before then */
+    struct findings *findings;   /* owned; NULL before the first pass */
+    uint64_t revision;           /* the revision that was reviewed */
+    uint64_t next_ms;            /* no pass starts on the pool before then */
+    uint64_t partial_since_ms;   /* the first pass since the last full one; 0: none */
+    struct stored_review stored; /* the pool has it while a pass is running */
     bool is_running;
 };
 
