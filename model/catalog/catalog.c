@@ -16,6 +16,7 @@ static void drop_index(struct catalog *catalog)
     catalog->is_indexed = false;
     cow_set_deinit(&catalog->referrers);
     cow_set_deinit(&catalog->matches);
+    cow_set_deinit(&catalog->subtrees);
 }
 
 void catalog_deinit(struct catalog *catalog)
@@ -37,6 +38,7 @@ void catalog_clone(const struct catalog *catalog, struct catalog *ret_copy)
     ret_copy->is_indexed = catalog->is_indexed;
     cow_set_share(&catalog->referrers, &ret_copy->referrers);
     cow_set_share(&catalog->matches, &ret_copy->matches);
+    cow_set_share(&catalog->subtrees, &ret_copy->subtrees);
 }
 
 bool catalog_index(struct catalog *catalog)

@@ -15,6 +15,7 @@ struct catalog {
     bool is_indexed;
     struct cow_set referrers; /* referring resources, by the hash of their target */
     struct cow_set matches;   /* routes, by the hashes of what they match */
+    struct cow_set subtrees;  /* routes, by host and leading path segments */
 };
 
 struct change;
@@ -97,5 +98,8 @@ uint64_t catalog_reference_order(enum kind kind, struct slice name);
 /* Under this order, `referrers` lists the Routes and Policies that have a rate limit per
  * consumer. No Consumer can have this name. */
 #define CATALOG_ORDER_CONSUMER_LIMITS catalog_reference_order(KIND_CONSUMER, SLICE("*"))
+/* Under this order, it lists the Routes and Policies that send a secret request header. */
+#define CATALOG_ORDER_SECRET_HEADERS catalog_reference_order(KIND_POLICY, SLICE("*"))
+bool catalog_sends_secret(const struct policy_spec *policy);
 
 #endif

@@ -1,7 +1,7 @@
-/* The catalog's two indexes, which spare the validation of a change a scan of all
+/* The catalog's indexes, which spare the validation of a change a scan of all
  * resources.
  *
- * Both are keyed by hash, so every lookup must also compare the items. A collision then
+ * All are keyed by hash, so every lookup must also compare the items. A collision then
  * costs only time. */
 #include "model/catalog/catalog.h"
 
@@ -11,6 +11,20 @@
 uint64_t catalog_reference_order(enum kind kind, struct slice name)
 {
     return hash_stable_seeded(name, (uint64_t)kind + 1);
+}
+
+bool catalog_sends_secret(const struct policy_spec *policy)
+{
+    if (policy->headers == NULL)
+        return false;
+    const struct header_changes *request = &policy->headers->request;
+    for (size_t i = 0; i < request->replace.count; i++)
+        if (request->replace.items[i].secret != NULL)
+            return true;
+    for (size_t i = 0; i < request->add.count; i++)
+        if (request->add.items[i].secret != NULL)
+            return true;
+    return false;
 }
 
 struct visit {
@@ -52,14 +66,16 @@ static bool change_index(struct catalog *catalog, const struct resource *resourc
     if (policy != NULL && policy->rate_limit != NULL &&
         policy->rate_limit->key == KEY_CONSUMER)
         change_item(&visit, CATALOG_ORDER_CONSUMER_LIMITS);
+    if (policy != NULL && catalog_sends_secret(policy))
+        change_item(&visit, CATALOG_ORDER_SECRET_HEADERS);
     /* The match of a Route with missing values is unknown. */
     if (resource->kind != KIND_ROUTE || resource->has_holes)
         return !visit.failed;
-    const struct route_match *match = &resource->route->match;
+    struct visit subtrees = visit;
+    subtrees.cow_set = &catalog->subtrees;
     visit.cow_set = &catalog->matches;
-    for (size_t i = 0; i < route_key_host_count(match); i++)
-        change_item(&visit, route_key_bucket_order(resource, i));
-    return route_key_path_orders(resource, change_item, &visit) && !visit.failed;
+    return route_key_orders(resource, change_item, &visit, &subtrees) && !visit.failed &&
+           !subtrees.failed;
 }
 
 bool catalog_index_put(struct catalog *catalog, const struct resource *resource)

@@ -189,6 +189,12 @@ static size_t count_anomaly_routes(const struct catalog *catalog, struct slice r
     return count;
 }
 
+static bool is_counted(const struct catalog *catalog, const struct resource *route)
+{
+    return sets_anomaly(catalog, catalog_any(catalog, KIND_CLUSTER)) ||
+           is_watched(catalog, route, is_anomaly_inherited(catalog));
+}
+
 static bool may_watch_more(const struct catalog *after, const struct change_item *item)
 {
     if (catalog_count(after, KIND_ROUTE) <= CONFIG_FORMAT_6_ANOMALY_ROUTES)
@@ -200,8 +206,8 @@ static bool may_watch_more(const struct catalog *after, const struct change_item
     case KIND_CLUSTER:
         return sets_anomaly(after, item->resource);
     case KIND_ROUTE:
-        return sets_anomaly(after, catalog_any(after, KIND_CLUSTER)) ||
-               is_watched(after, item->resource, is_anomaly_inherited(after));
+        return is_counted(after, item->resource) &&
+               (item->stored == NULL || !is_counted(after, item->stored));
     default:
         return false;
     }

@@ -106,9 +106,10 @@ static bool is_named_for(const struct review *review, const struct resource *lis
         return is_outside_change(review, listener);
     if (spec->mode != LISTENER_TLS_PASSTHROUGH)
         return false;
-    catalog_each(review->catalog, KIND_ROUTE, route)
-    {
-        if (NAME_LIST_HAS(route->route->policies, name) &&
+    const uint64_t order = catalog_reference_order(KIND_LISTENER, listener->name);
+    struct cow_set_cursor cursor = cow_set_seek(&review->catalog->referrers, order);
+    while ((route = cow_set_next_of(&cursor, order)) != NULL) {
+        if (route->kind == KIND_ROUTE && NAME_LIST_HAS(route->route->policies, name) &&
             NAME_LIST_HAS(route->route->match.listeners, listener->name) &&
             is_outside_change(review, route))
             return true;

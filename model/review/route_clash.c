@@ -1,8 +1,8 @@
 /* Each route is in one bucket per (priority, host, path, number of conditions), and only
  * routes in the same bucket are compared. Without a catalog index, one pass sorts all
  * routes into buckets. With it, only the buckets of changed routes are examined, and
- * ties are reported in the same order. A bucket of n routes that differ only in headers
- * costs up to n squared cheap comparisons, of pairs that include a changed route. */
+ * ties are reported in the same order. The index also leaves out the routes of a bucket
+ * that differ in the exact value of a header or query parameter. */
 #include "model/review/route_clash.h"
 
 #include "base/buffer.h"
@@ -292,6 +292,25 @@ static void note_ties(struct ties *found, const struct resource *route, size_t h
     }
 }
 
+/* Notes the ties of host number `host` of `route` with all other Routes. */
+static void find_ties(struct ties *found, const struct catalog *catalog,
+                      const struct resource *route, size_t host)
+{
+    const struct route_bucket bucket = route_key_bucket(found->arena, route->route, host);
+    struct route_key_range ranges[ROUTE_KEY_TIE_RANGES];
+    const struct resource *other;
+
+    route_key_tie_ranges(&bucket, &route->route->match, ranges);
+    for (size_t i = 0; i < ROUTE_KEY_TIE_RANGES; i++) {
+        if (ranges[i].first > ranges[i].last)
+            continue;
+        struct cow_set_cursor cursor = cow_set_seek(&catalog->matches, ranges[i].first);
+        while ((other = cow_set_next_until(&cursor, ranges[i].last)) != NULL)
+            if (other != route)
+                note_ties(found, route, host, other);
+    }
+}
+
 static bool is_changed(const struct change *change, const struct resource *route)
 {
     return change == NULL || change_given(change, KIND_ROUTE, route->name) != NULL;
@@ -306,16 +325,11 @@ static bool check_by_index(const struct catalog *after, const struct change *cha
 
     arena_init(&arena, 0, 0);
     for (size_t i = 0; i < change->count; i++) {
-        const struct resource *route = change->items[i].resource, *other;
+        const struct resource *route = change->items[i].resource;
         if (route == NULL || route->kind != KIND_ROUTE || route->has_holes)
             continue;
-        for (size_t host = 0; host < route_key_host_count(&route->route->match); host++) {
-            uint64_t order = route_key_bucket_order(route, host);
-            struct cow_set_cursor cursor = cow_set_seek(&after->matches, order);
-            while ((other = cow_set_next_of(&cursor, order)) != NULL)
-                if (other != route)
-                    note_ties(&found, route, host, other);
-        }
+        for (size_t host = 0; host < route_key_host_count(&route->route->match); host++)
+            find_ties(&found, after, route, host);
     }
     if (found.count > 1)
         qsort(found.items, found.count, sizeof found.items[0], compare_ties);
@@ -338,22 +352,25 @@ static bool check_by_index(const struct catalog *after, const struct change *cha
  * Route by name, and each Route reports one pair at most. */
 void review_tied_routes(struct review *review)
 {
-    const struct resource *route = review->resource, *other;
+    const struct resource *route = review->resource, *other = NULL;
     struct ties found = {.arena = review->scratch};
 
     if (route->kind != KIND_ROUTE || review->change != NULL)
         return;
-    for (size_t host = 0; host < route_key_host_count(&route->route->match); host++) {
-        const uint64_t order = route_key_bucket_order(route, host);
-        struct cow_set_cursor cursor = cow_set_seek(&review->catalog->matches, order);
-        while (found.count == 0 && (other = cow_set_next_of(&cursor, order)) != NULL)
-            if (slice_compare(other->name, route->name) < 0)
-                note_ties(&found, route, host, other);
+    for (size_t host = 0;
+         other == NULL && host < route_key_host_count(&route->route->match); host++) {
+        found.count = 0;
+        find_ties(&found, review->catalog, route, host);
+        for (size_t i = 0; i < found.count; i++) {
+            const struct resource *earlier = found.items[i].earlier;
+            if (earlier != route &&
+                (other == NULL || slice_compare(earlier->name, other->name) < 0))
+                other = earlier;
+        }
     }
-    if (found.count == 0)
+    if (other == NULL)
         return;
     struct buffer overlap;
-    other = found.items[0].earlier;
     describe_overlap(&overlap, &route->route->match, &other->route->match);
     if (overlap.size > 0)
         review_warning(review, "spec.match", "ambiguous_route", HINT_OVERLAP,

@@ -1,44 +1,24 @@
 /* The index lists each Route by host and path, so the Routes that could cover another one
  * are found by one lookup per wildcard and path prefix.
  *
- * A new Route can also hide stored ones. At equal priority that happens only to a regex, so
- * regex Routes and those with a negative priority have a list of their own. Only a Route
- * with a positive priority is compared with all others. */
+ * A new Route can also hide stored ones. The `subtrees` index has the candidates: the
+ * Routes below its host and path. At priority 0 or less, only those with a regex or a
+ * negative priority are candidates. */
 #include "model/review/route_shadow.h"
 
 #include "model/catalog/route_key.h"
 #include "model/formats/match_form.h"
-#include "model/formats/regex_token.h"
 #include "model/review/review.h"
 
-/* Above this product of changed objects and stored Routes, only `doctor` finds the stored
+#include <stdlib.h>
+
+/* Above this product of changed objects and index entries, only `doctor` finds the stored
  * Routes that a change hides. */
 #define COMPARISONS_MAX 500000
+/* Stepping over this many index entries costs as much as a seek. */
+#define STEPS_PER_SEEK 16
 
 /* --- whether one match includes another ------------------------------------ */
-
-/* The whole segments that every matching path starts with: "/api/" for "^/api/v[12]". */
-static struct slice fixed_segments(struct arena *arena, struct route_path path)
-{
-    if (path.type != ROUTE_PATH_REGEX)
-        return path.text;
-    char *text = arena_alloc(arena, path.text.size + 1);
-    size_t size = 0, whole = 0;
-    if (text == NULL || !slice_starts_with(path.text, SLICE("^")) ||
-        regex_token_has_alternatives(path.text))
-        return SLICE("/");
-    struct regex_scanner scanner = {.rest = slice_from(path.text, 1)};
-    struct regex_token token;
-    while ((token = regex_token_next(&scanner)).type == REGEX_LITERAL &&
-           token.byte_count == 1 && !regex_token_is_optional(scanner)) {
-        if (token.bytes[0] == '/')
-            whole = size + 1;
-        text[size++] = token.bytes[0];
-    }
-    if (whole == 0)
-        return SLICE("/");
-    return slice_of(text, slice_equal(token.text, SLICE("$")) ? size : whole);
-}
 
 /* Of methods or Listeners. An empty list means "all", and GET includes HEAD. */
 static bool includes(const struct slice *all, size_t all_count, const struct slice *some,
@@ -136,23 +116,29 @@ static bool passes_through(const struct search *search)
     return false;
 }
 
-/* A Route with this host and path that takes all requests of the searched one. */
+/* The first Route by name with this host and path that takes all requests of the searched
+ * one. */
 static const struct resource *find_at(const struct search *search, struct slice host,
                                       struct route_path path)
 {
     const bool wins_tie = search->path.type == ROUTE_PATH_REGEX &&
                           path.type == ROUTE_PATH_PREFIX && slice_equal(host, search->host);
-    const uint64_t order = route_key_path_order(host, path);
-    struct cow_set_cursor cursor = cow_set_seek(&search->review->catalog->matches, order);
+    const int64_t own = search->route->priority;
+    const struct route_key_range range =
+        route_key_path_range(host, path, wins_tie || own == INT64_MAX ? own : own + 1);
+    struct cow_set_cursor cursor =
+        cow_set_seek(&search->review->catalog->matches, range.first);
+    const struct resource *found = NULL, *other;
 
-    for (const struct resource *other; (other = cow_set_next_of(&cursor, order)) != NULL;) {
+    while ((other = cow_set_next_until(&cursor, range.last)) != NULL) {
         const struct route_spec *wide = other->route;
-        if (wide->priority + wins_tie > search->route->priority && !other->has_holes &&
+        if ((found == NULL || slice_compare(other->name, found->name) < 0) &&
+            wide->priority + wins_tie > own && !other->has_holes &&
             includes_rest(&wide->match, &search->route->match) &&
             (wide->match.listeners.count > 0 || !passes_through(search)))
-            return other;
+            found = other;
     }
-    return NULL;
+    return found;
 }
 
 static const struct resource *find_for_host(const struct search *search, struct slice host)
@@ -197,7 +183,7 @@ static const struct resource *find_shadow(struct review *review,
     struct search search = {review, route->route, route_key_path(review->scratch, match)};
     const struct resource *result = NULL;
 
-    search.segments = fixed_segments(review->scratch, search.path);
+    search.segments = route_key_segments(review->scratch, search.path);
     for (size_t i = 0; i < route_key_host_count(match); i++) {
         search.host = route_key_host_suffix(review->scratch, match, i);
         const struct resource *found =
@@ -247,45 +233,101 @@ static bool shares_host(struct arena *arena, const struct table *hosts,
     return false;
 }
 
-/* `hosts` has those of the reviewed Route. */
-static void report_if_hidden(struct review *review, const struct table *hosts,
-                             const struct resource *other)
-{
-    const struct resource *route = review->resource;
-
-    if (other->route->priority <= route->route->priority &&
-        includes_rest(&route->route->match, &other->route->match) &&
-        shares_host(review->scratch, hosts, &other->route->match) &&
-        find_shadow(review, other, route) == route)
-        review_warning(
-            review, "spec.match", "shadowed_route", hint_for(review, other, route),
-            "shadows Route/%.*s, which then gets no requests", SLICE_ARG(other->name));
-}
+/* The stored Routes that the reviewed one may hide. */
+struct candidates {
+    struct review *review;
+    const struct resource **items; /* in the scratch arena; with repetitions */
+    size_t count, capacity;
+    size_t entries_left; /* of the index, to be examined */
+    bool has_failed;
+};
 
 /* Routes in the change are reviewed themselves. */
+static void add_candidate(struct candidates *candidates, const struct resource *other)
+{
+    struct review *review = candidates->review;
+    const struct route_spec *route = review->resource->route;
+
+    if (other->route->priority > route->priority ||
+        !includes_rest(&route->match, &other->route->match) ||
+        change_find(review->change, KIND_ROUTE, other->name) != NULL)
+        return;
+    const struct resource **item =
+        arena_grow(review->scratch, (void **)&candidates->items, &candidates->count,
+                   &candidates->capacity, sizeof(const struct resource *));
+    if (item != NULL)
+        *item = other;
+    candidates->has_failed |= item == NULL;
+}
+
+/* Each host has one run of entries in `subtree->paths`. Long gaps are skipped by a seek. */
+static void add_subtree(struct candidates *candidates,
+                        const struct route_key_subtree *subtree, uint64_t tier)
+{
+    const struct cow_set *index = &candidates->review->catalog->subtrees;
+    const uint64_t last = tier | subtree->hosts.last;
+    struct cow_set_cursor cursor =
+        cow_set_seek(index, tier | subtree->hosts.first | subtree->paths.first);
+    unsigned steps = 0;
+    uint64_t order;
+
+    for (; candidates->entries_left > 0 && cow_set_peek(&cursor, &order) && order <= last;
+         candidates->entries_left--) {
+        const uint64_t path = order & ROUTE_KEY_PATH_MASK;
+        if (path >= subtree->paths.first && path <= subtree->paths.last) {
+            add_candidate(candidates, cow_set_next(&cursor));
+        } else if (++steps % STEPS_PER_SEEK != 0) {
+            cow_set_next(&cursor);
+        } else if (path < subtree->paths.first) {
+            cursor = cow_set_seek(index, order - path + subtree->paths.first);
+        } else if ((order | ROUTE_KEY_PATH_MASK) < last) {
+            cursor = cow_set_seek(index,
+                                  (order | ROUTE_KEY_PATH_MASK) + 1 + subtree->paths.first);
+        } else {
+            break;
+        }
+    }
+}
+
+static int compare_names(const void *a, const void *b)
+{
+    return slice_compare((*(const struct resource *const *)a)->name,
+                         (*(const struct resource *const *)b)->name);
+}
+
 static void review_stored_routes(struct review *review)
 {
-    const struct catalog *catalog = review->catalog;
-    const struct route_match *match = &review->resource->route->match;
-    const bool is_raised = review->resource->route->priority > 0;
-    struct cow_set_cursor cursor =
-        is_raised ? cow_set_first(&catalog->by_kind[KIND_ROUTE])
-                  : cow_set_seek(&catalog->matches, ROUTE_KEY_OUTRANKABLE);
+    const struct resource *route = review->resource;
+    const struct route_match *match = &route->route->match;
+    const struct route_path path = route_key_path(review->scratch, match);
+    struct candidates candidates = {.review = review,
+                                    .entries_left = COMPARISONS_MAX / review->change->count,
+                                    .has_failed = path.text.data == NULL};
     struct table hosts;
 
     table_init(&hosts);
-    for (size_t i = 0; i < route_key_host_count(match); i++)
-        if (!table_put(&hosts, route_key_host_suffix(review->scratch, match, i), review))
-            review_error(review, "spec.match.hosts", "no_memory", NULL, "out of memory");
-    for (size_t left = COMPARISONS_MAX / review->change->count; left > 0; left--) {
-        const struct resource *other =
-            is_raised ? cow_set_next(&cursor)
-                      : cow_set_next_of(&cursor, ROUTE_KEY_OUTRANKABLE);
-        if (other == NULL)
-            break;
-        if (!other->has_holes &&
-            change_find(review->change, KIND_ROUTE, other->name) == NULL)
-            report_if_hidden(review, &hosts, other);
+    for (size_t i = 0; i < route_key_host_count(match) && !candidates.has_failed; i++) {
+        const struct slice host = route_key_host_suffix(review->scratch, match, i);
+        const struct route_key_subtree subtree =
+            route_key_subtree(review->scratch, host, path);
+        candidates.has_failed = !table_put(&hosts, host, review);
+        add_subtree(&candidates, &subtree, ROUTE_KEY_OUTRANKABLE);
+        if (route->route->priority > 0)
+            add_subtree(&candidates, &subtree, 0);
+    }
+    if (candidates.has_failed)
+        review_error(review, "spec.match.hosts", "no_memory", NULL, "out of memory");
+    if (candidates.count > 1)
+        qsort((void *)candidates.items, candidates.count, sizeof(const struct resource *),
+              compare_names);
+    for (size_t i = 0; i < candidates.count; i++) {
+        const struct resource *other = candidates.items[i];
+        if ((i == 0 || other != candidates.items[i - 1]) &&
+            shares_host(review->scratch, &hosts, &other->route->match) &&
+            find_shadow(review, other, route) == route)
+            review_warning(
+                review, "spec.match", "shadowed_route", hint_for(review, other, route),
+                "shadows Route/%.*s, which then gets no requests", SLICE_ARG(other->name));
     }
     table_deinit(&hosts);
 }

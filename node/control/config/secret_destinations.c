@@ -1,5 +1,6 @@
 /* Two passes over the Routes. The first collects the pairs of secret and destination that
- * the change may have affected. The second removes those that existed before it. */
+ * the change may have affected. The second removes those that existed before it. The
+ * catalog's index limits the passes to the Routes that can send a secret. */
 #include "node/control/config/secret_destinations.h"
 
 #include "http/fields.h"
@@ -26,20 +27,6 @@ struct survey {
     struct buffer key;
     bool has_failed;
 };
-
-static bool has_secret(const struct policy_spec *policy)
-{
-    if (policy->headers == NULL)
-        return false;
-    const struct header_changes *request = &policy->headers->request;
-    for (size_t i = 0; i < request->replace.count; i++)
-        if (request->replace.items[i].secret != NULL)
-            return true;
-    for (size_t i = 0; i < request->add.count; i++)
-        if (request->add.items[i].secret != NULL)
-            return true;
-    return false;
-}
 
 /* --- destinations --------------------------------------------------------- */
 
@@ -229,10 +216,16 @@ struct scope {
     bool has_secret_policies; /* before the change */
 };
 
+static struct cow_set_cursor seek_holders(const struct catalog *catalog)
+{
+    return cow_set_seek(&catalog->referrers, CATALOG_ORDER_SECRET_HEADERS);
+}
+
 static struct scope scope_of(const struct catalog *before, const struct change *change)
 {
     struct scope scope = {0};
-    const struct resource *policy;
+    struct cow_set_cursor holders = seek_holders(before);
+    const struct resource *holder;
 
     for (size_t i = 0; i < change->count; i++) {
         const enum kind kind = change->items[i].kind;
@@ -245,17 +238,16 @@ static struct scope scope_of(const struct catalog *before, const struct change *
     }
     if (!scope.has_routes && !scope.has_services && !scope.has_shared)
         return scope;
-    catalog_each(before, KIND_POLICY, policy)
-    {
-        scope.has_secret_policies |= has_secret(policy->policy);
-    }
+    while (!scope.has_secret_policies &&
+           (holder = cow_set_next_of(&holders, CATALOG_ORDER_SECRET_HEADERS)) != NULL)
+        scope.has_secret_policies = holder->kind == KIND_POLICY;
     return scope;
 }
 
 static bool may_send_secret(const struct scope *scope, const struct resource *route)
 {
     return route != NULL &&
-           (scope->has_secret_policies || has_secret(&route->route->policy));
+           (scope->has_secret_policies || catalog_sends_secret(&route->route->policy));
 }
 
 static bool uses_service_of(const struct change *change, const struct route_spec *route)
@@ -281,6 +273,20 @@ static void note_changed_routes(struct survey *survey, const struct scope *scope
     }
 }
 
+/* Notes the Routes that the index lists under `order`. With `change`, only those that use
+ * one of its Services. */
+static void note_listed(struct survey *survey, const struct scope *scope, uint64_t order,
+                        const struct change *change)
+{
+    struct cow_set_cursor cursor = cow_set_seek(&survey->catalog->referrers, order);
+    const struct resource *route;
+
+    while ((route = cow_set_next_of(&cursor, order)) != NULL)
+        if (route->kind == KIND_ROUTE && may_send_secret(scope, route) &&
+            (change == NULL || uses_service_of(change, route->route)))
+            note_route(survey, route);
+}
+
 static void collect_after(struct survey *survey, const struct scope *scope,
                           const struct change *change)
 {
@@ -289,11 +295,17 @@ static void collect_after(struct survey *survey, const struct scope *scope,
     note_changed_routes(survey, scope, change);
     if (!scope->has_services && !scope->has_shared)
         return;
-    catalog_each(survey->catalog, KIND_ROUTE, route)
-    {
-        if (may_send_secret(scope, route) &&
-            (scope->has_shared || uses_service_of(change, route->route)))
-            note_route(survey, route);
+    if (!scope->has_secret_policies) {
+        note_listed(survey, scope, CATALOG_ORDER_SECRET_HEADERS,
+                    scope->has_shared ? NULL : change);
+    } else if (scope->has_shared) {
+        catalog_each(survey->catalog, KIND_ROUTE, route) note_route(survey, route);
+    } else {
+        for (size_t i = 0; i < change->count; i++)
+            if (change->items[i].kind == KIND_SERVICE)
+                note_listed(survey, scope,
+                            catalog_reference_order(KIND_SERVICE, change->items[i].name),
+                            change);
     }
 }
 
@@ -303,12 +315,15 @@ static void remove_before(struct survey *survey, const struct scope *scope,
     const struct resource *route;
 
     note_changed_routes(survey, scope, change);
+    if (survey->fresh.count > 0 && !scope->has_secret_policies) {
+        note_listed(survey, scope, CATALOG_ORDER_SECRET_HEADERS, NULL);
+        return;
+    }
     catalog_each(survey->catalog, KIND_ROUTE, route)
     {
         if (survey->fresh.count == 0)
             return;
-        if (may_send_secret(scope, route))
-            note_route(survey, route);
+        note_route(survey, route);
     }
 }
 
@@ -332,9 +347,9 @@ static enum result conclude(const struct survey *survey, struct error *err)
         SLICE_ARG(delivery->service));
 }
 
-enum result secret_destinations_check(const struct secret_author *author,
-                                      const struct catalog *before,
-                                      const struct change *change, struct error *err)
+static enum result check_indexed(const struct secret_author *author,
+                                 const struct catalog *before, const struct change *change,
+                                 struct error *err)
 {
     const struct scope scope = scope_of(before, change);
     struct catalog after;
@@ -364,5 +379,20 @@ enum result secret_destinations_check(const struct secret_author *author,
     arena_deinit(&survey.arena);
     table_deinit(&survey.seen);
     table_deinit(&survey.fresh);
+    return result;
+}
+
+enum result secret_destinations_check(const struct secret_author *author,
+                                      const struct catalog *before,
+                                      const struct change *change, struct error *err)
+{
+    struct catalog indexed;
+
+    catalog_clone(before, &indexed);
+    const enum result result =
+        catalog_index(&indexed)
+            ? check_indexed(author, &indexed, change, err)
+            : error_set(err, GW_NO_MEMORY, "check where secrets are sent");
+    catalog_deinit(&indexed);
     return result;
 }

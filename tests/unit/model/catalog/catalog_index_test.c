@@ -38,7 +38,11 @@ static void random_route(void)
     buffer_printf(&text, "{match: {hosts: [%s], path: {%s}", hosts[below(7)],
                   paths[below(6)]);
     if (below(3) == 0)
-        buffer_printf(&text, ", headers: [{name: x, exact: \"%u\"}]", below(2));
+        buffer_printf(&text, ", headers: [{name: %s, %s: \"%u\"}%s]", below(4) ? "x" : "y",
+                      below(4) ? "exact" : "prefix", below(2),
+                      below(4) ? "" : ", {name: z, exact: a}");
+    if (below(8) == 0)
+        buffer_printf(&text, ", query: [{name: x, exact: \"%u\"}]", below(2));
     if (below(4) == 0)
         buffer_printf(&text, ", methods: [%s]", below(2) ? "GET" : "GET, POST");
     buffer_printf(&text, "}, service: s%u", below(4));
@@ -174,6 +178,7 @@ static void assert_index_is_right(const struct catalog *catalog)
     assert_true(catalog_index(&fresh));
     assert_same_cow_set(&fresh.referrers, &catalog->referrers);
     assert_same_cow_set(&fresh.matches, &catalog->matches);
+    assert_same_cow_set(&fresh.subtrees, &catalog->subtrees);
     catalog_deinit(&fresh);
 }
 
