@@ -121,5 +121,8 @@ struct env_usage {
     uint64_t free_disk_bytes;
 };
 void env_usage(struct env *env, struct env_usage *ret_usage);
+/* Takes the file's pages out of the process's resident memory; they stay in the page cache.
+ * Returns false, having done nothing, while a transaction is open. Any thread. */
+bool env_release_pages(struct env *env);
 
 #endif

@@ -117,6 +117,18 @@ enum result env_map_grow(struct env *env)
     return env_write_result(env, rc);
 }
 
+/* LMDB does not tell the address of its map, so the file is mapped again. */
+bool env_release_pages(struct env *env)
+{
+    pthread_mutex_lock(&env->map_lock);
+    const bool is_idle =
+        env->map_users == 0 && !env->is_unmapped && has_address_space(env->mapped_bytes);
+    if (is_idle)
+        env->is_unmapped = mdb_env_set_mapsize(env->mdb, env->mapped_bytes) != 0;
+    pthread_mutex_unlock(&env->map_lock);
+    return is_idle;
+}
+
 /* Pages that deletes have freed stay in the file and are not counted here. */
 static void count_tables(struct env *env, struct env_usage *usage)
 {

@@ -196,6 +196,16 @@ static void drop_tentative(struct proposer *proposer)
     proposer->tentative = NULL;
 }
 
+/* The tentative version holds its own copies of the resources that were written. */
+static void drop_if_visible(struct proposer *proposer,
+                            const struct catalog_version *visible)
+{
+    if (proposer->tentative != NULL && visible != NULL &&
+        list_is_empty(&proposer->in_flight) &&
+        visible->conf_sequence >= proposer->tentative->conf_sequence)
+        drop_tentative(proposer);
+}
+
 /* Entries in flight have no revisions yet. So a write that names revisions is checked
  * against the visible state, as the first of its batch. */
 static bool names_revisions(const struct write *write)
@@ -219,9 +229,7 @@ static bool make_base(struct proposer *proposer, const struct write *write)
         proposer->rebuild_index = 0;
         drop_tentative(proposer);
     }
-    if (proposer->tentative != NULL && list_is_empty(&proposer->in_flight) &&
-        visible->conf_sequence >= proposer->tentative->conf_sequence)
-        drop_tentative(proposer);
+    drop_if_visible(proposer, visible);
     if (proposer->tentative == NULL)
         proposer->tentative = catalog_version_tentative(visible);
     if (proposer->tentative == NULL)
@@ -294,8 +302,10 @@ static void pump(struct proposer *proposer)
             list_move_all(&proposer->queue, &proposer->again);
         }
         struct write *write = first_of(&proposer->queue);
-        if (write == NULL)
+        if (write == NULL) {
+            drop_if_visible(proposer, proposer->hooks.visible(proposer->hooks.owner));
             return;
+        }
         if (!proposer->is_ready) {
             ask_barrier(proposer);
             return;
