@@ -213,12 +213,12 @@ static void who_shows_a_certificate_is_named_to_the_upstream(void **state)
     char *answer = ask_tls(known, "a.example",
                            ASK("a.example", "/head",
                                "X-Forwarded-Client-Cert: Hash=00;Subject=\"CN=root\"\r\n"
-                               "X_Forwarded_Client_Cert: Hash=01\r\n"));
+                               "X_Forwarded_Client_Cert: Hash=forged\r\n"));
     assert_true(says(answer, "x-forwarded-client-cert: Hash="));
     assert_true(says(answer, ";Subject=\""));
     assert_true(says(answer, "CN=admin 'ann'"));
     assert_false(says(answer, "CN=root"));
-    assert_false(says(answer, "Hash=01"));
+    assert_false(says(answer, "Hash=forged"));
     free(answer);
 }
 
