@@ -171,6 +171,12 @@ void arena_reset(struct arena *arena)
     arena->used = 0;
 }
 
+bool arena_reserve(struct arena *arena, size_t size)
+{
+    arena->first = arena->current = block_new(size);
+    return arena->first != NULL;
+}
+
 void *arena_alloc(struct arena *arena, size_t size)
 {
     if (size > SIZE_MAX / 2)

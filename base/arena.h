@@ -22,6 +22,15 @@ void arena_deinit(struct arena *arena);
 /* Invalidates all allocations and keeps the ordinary blocks. */
 void arena_reset(struct arena *arena);
 
+/* The space that an allocation of `size` bytes takes. */
+static inline size_t arena_rounded(size_t size)
+{
+    return size == 0 ? 16 : (size + 15) & ~(size_t)15;
+}
+/* Gives an unused arena a first block of exactly `size` bytes, for contents whose size is
+ * known. False: out of memory. */
+bool arena_reserve(struct arena *arena, size_t size);
+
 /* Aligned to 16, not cleared. NULL when out of memory or above the limit. */
 void *arena_alloc(struct arena *arena, size_t size);
 /* Like arena_alloc(), but zeroed. */

@@ -132,7 +132,7 @@ bool effective_policy(struct arena *arena, const struct catalog *catalog,
         .tunnel_idle_ms = 3600000,
         .tcp_keep_alive_ms = 60000,
         .importance = IMPORTANCE_NORMAL,
-        .body_bytes = 10u << 20,
+        .body_bytes = EFFECTIVE_BODY_BYTES,
     };
     const struct resource *cluster = catalog_any(catalog, KIND_CLUSTER);
     if (cluster != NULL) {

@@ -48,6 +48,7 @@ struct effective_stack {
     X(authorize, struct authorize_policy)
 
 #define EFFECTIVE_RESPONSE_HEADER_TIMEOUT_MS 60000
+#define EFFECTIVE_BODY_BYTES                 (10u << 20) /* without a Listener */
 
 struct effective {
     /* In all of these, 0 means none. */

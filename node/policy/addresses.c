@@ -48,27 +48,28 @@ static const struct cidr_set *denied_set(struct arena *arena,
     return set;
 }
 
-static struct addresses_plan *compile_section(struct policy_compile *compile,
-                                              const struct effective_section *section)
+static enum result compile_section(struct policy_compile *compile,
+                                   const struct effective_section *section,
+                                   const void **ret_value, struct error *err)
 {
     const struct addresses_policy *policy = section->section;
     struct arena *arena = compile->arena;
-    struct slice name = policy_section_name(arena, section);
-    struct addresses_plan *plan =
-        compile->addresses == NULL ? NULL : table_get(compile->addresses, name);
-
-    if (plan != NULL || (plan = arena_zalloc(arena, sizeof *plan)) == NULL)
-        return plan;
+    struct addresses_plan *plan = arena_zalloc(arena, sizeof *plan);
     struct slice list = SLICE("");
     size_t count = 0;
+
+    if (plan == NULL)
+        return error_set(err, GW_NO_MEMORY, "compile addresses");
     const bool denies_all = !read_list(compile, section, &list, &count);
     *plan = (struct addresses_plan){
-        name, cidr_set_build(arena, policy->allow.items, policy->allow.count),
+        policy_section_name(arena, section),
+        cidr_set_build(arena, policy->allow.items, policy->allow.count),
         denied_set(arena, policy, list, count), denies_all};
-    if (name.data == NULL || plan->allow == NULL || plan->deny == NULL ||
-        (compile->addresses != NULL && !table_put(compile->addresses, name, plan)))
-        return NULL;
-    return plan;
+    if (plan->name.data == NULL || plan->allow == NULL || plan->deny == NULL ||
+        (plan->allow->count > 0 && !policy_note(compile, NOTE_ALLOW_LIST, plan->name)))
+        return error_set(err, GW_NO_MEMORY, "compile addresses");
+    *ret_value = plan;
+    return GW_OK;
 }
 
 static enum result compile_addresses(struct policy_compile *compile,
@@ -87,10 +88,10 @@ static enum result compile_addresses(struct policy_compile *compile,
     for (size_t i = 0; i < stack->count; i++) {
         if (policy_is_repeated(stack, i))
             continue;
-        plans[ret_set->addresses_count] = compile_section(compile, &stack->items[i]);
-        if (plans[ret_set->addresses_count] == NULL)
-            return error_set(err, GW_NO_MEMORY, "compile addresses");
-        ret_set->addresses_count++;
+        const void *plan;
+        if (policy_share(compile, &stack->items[i], compile_section, &plan, err) != GW_OK)
+            return err->code;
+        plans[ret_set->addresses_count++] = plan;
     }
     return GW_OK;
 }

@@ -108,7 +108,7 @@ static bool compile_jwt(struct policy_compile *compile, const struct auth_jwt *p
     plan->forward = policy->forward;
     auth->jwt = plan;
     auth->count++;
-    return plan->jwks.data != NULL;
+    return plan->jwks.data != NULL && policy_note(compile, NOTE_KEY_SET, plan->jwks);
 }
 
 static bool compile_cert(struct policy_compile *compile,
@@ -143,7 +143,8 @@ static bool compile_forward(struct policy_compile *compile,
     plan->host = policy->host;
     auth->forward = plan;
     auth->count++;
-    if (plan->path.data == NULL ||
+    if (plan->path.data == NULL || plan->service.data == NULL ||
+        !policy_note(compile, NOTE_AUTH_SERVICE, plan->service) ||
         !texts_copy(arena, policy->send.items, policy->send.count, &plan->send) ||
         !texts_copy(arena, policy->take.items, policy->take.count, &plan->take))
         return false;
@@ -155,19 +156,15 @@ static bool compile_forward(struct policy_compile *compile,
     return true;
 }
 
-static enum result compile_auth(struct policy_compile *compile,
-                                const struct effective *effective,
-                                struct policy_set *ret_set, struct error *err)
+static enum result compile_section(struct policy_compile *compile,
+                                   const struct effective_section *section,
+                                   const void **ret_value, struct error *err)
 {
-    const struct auth_policy *policy = effective->auth;
-    const struct effective_section section = {policy, effective->auth_origin};
-
-    if (policy == NULL)
-        return GW_OK;
+    const struct auth_policy *policy = section->section;
     struct auth_plan *plan = arena_zalloc(compile->arena, sizeof *plan);
     if (plan == NULL)
         return error_set(err, GW_NO_MEMORY, "compile auth");
-    *plan = (struct auth_plan){.name = policy_section_name(compile->arena, &section),
+    *plan = (struct auth_plan){.name = policy_section_name(compile->arena, section),
                                .needs_all = policy->require == REQUIRE_ALL,
                                .is_optional = policy->optional,
                                .challenge = challenge_of(compile->arena, policy)};
@@ -180,8 +177,21 @@ static enum result compile_auth(struct policy_compile *compile,
          !compile_cert(compile, policy->client_cert, plan)) ||
         (policy->jwt != NULL && !compile_jwt(compile, policy->jwt, plan)))
         return error_set(err, GW_NO_MEMORY, "compile auth");
-    if (plan->count > 0) /* none given: anonymous */
-        ret_set->auth = plan;
+    *ret_value = plan->count > 0 ? plan : NULL; /* none given: anonymous */
+    return GW_OK;
+}
+
+static enum result compile_auth(struct policy_compile *compile,
+                                const struct effective *effective,
+                                struct policy_set *ret_set, struct error *err)
+{
+    const struct effective_section section = {effective->auth, effective->auth_origin};
+    const void *plan = NULL;
+
+    if (effective->auth != NULL &&
+        policy_share(compile, &section, compile_section, &plan, err) != GW_OK)
+        return err->code;
+    ret_set->auth = plan;
     return GW_OK;
 }
 

@@ -61,25 +61,30 @@ static bool compile_rule(struct arena *arena, const struct authorize_rule *rule,
     return true;
 }
 
-static bool compile_section(struct arena *arena, const struct effective_section *section,
-                            struct authorize_plan *ret_plan)
+static enum result compile_section(struct policy_compile *compile,
+                                   const struct effective_section *section,
+                                   const void **ret_value, struct error *err)
 {
     const struct authorize_policy *policy = section->section;
+    struct arena *arena = compile->arena;
     size_t count = policy->rules.count;
-    struct authorize_rule_plan *rules = arena_zalloc(arena, (count + 1) * sizeof *rules);
+    struct authorize_plan *plan = arena_alloc(arena, sizeof *plan);
+    struct authorize_rule_plan *rules = arena_zalloc(arena, count * sizeof *rules);
+    const struct slice name = policy_section_name(arena, section);
 
-    *ret_plan = (struct authorize_plan){.name = policy_section_name(arena, section),
-                                        .allows = policy->initial == DEFAULT_ALLOW,
-                                        .is_dry_run = policy->mode == MODE_DRY_RUN,
-                                        .rules = rules,
-                                        .rule_count = (uint32_t)count};
-    if (rules == NULL || ret_plan->name.data == NULL)
-        return false;
+    if (plan == NULL || rules == NULL || name.data == NULL)
+        return error_set(err, GW_NO_MEMORY, "compile authorize");
+    *plan = (struct authorize_plan){.name = name,
+                                    .allows = policy->initial == DEFAULT_ALLOW,
+                                    .is_dry_run = policy->mode == MODE_DRY_RUN,
+                                    .rules = rules,
+                                    .rule_count = (uint32_t)count};
     for (size_t i = 0; i < count; i++)
         if (!compile_rule(arena, &policy->rules.items[i], &rules[i]) ||
-            !compile_paths(arena, &policy->rules.items[i], &rules[i].paths, ret_plan))
-            return false;
-    return true;
+            !compile_paths(arena, &policy->rules.items[i], &rules[i].paths, plan))
+            return error_set(err, GW_NO_MEMORY, "compile authorize");
+    *ret_value = plan;
+    return GW_OK;
 }
 
 static enum result compile_authorize(struct policy_compile *compile,
@@ -98,9 +103,10 @@ static enum result compile_authorize(struct policy_compile *compile,
     for (size_t i = 0; i < stack->count; i++) {
         if (policy_is_repeated(stack, i))
             continue;
-        if (!compile_section(compile->arena, &stack->items[i],
-                             &plans[ret_set->authorize_count++]))
-            return error_set(err, GW_NO_MEMORY, "compile authorize");
+        const void *plan;
+        if (policy_share(compile, &stack->items[i], compile_section, &plan, err) != GW_OK)
+            return err->code;
+        plans[ret_set->authorize_count++] = *(const struct authorize_plan *)plan;
     }
     return GW_OK;
 }

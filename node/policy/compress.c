@@ -3,15 +3,12 @@
 
 #include "http/fields.h"
 
-static enum result compile_compress(struct policy_compile *compile,
-                                    const struct effective *effective,
-                                    struct policy_set *ret_set, struct error *err)
+static enum result compile_section(struct policy_compile *compile,
+                                   const struct effective_section *section,
+                                   const void **ret_value, struct error *err)
 {
-    const struct compress_policy *policy = effective->compress;
+    const struct compress_policy *policy = section->section;
     struct arena *arena = compile->arena;
-
-    if (policy == NULL || policy->algorithms.count == 0)
-        return GW_OK;
     struct compress_plan *compress = arena_zalloc(arena, sizeof *compress);
     struct slice *types = arena_alloc(arena, (policy->types.count + 1) * sizeof *types);
     if (compress == NULL || types == NULL)
@@ -25,7 +22,22 @@ static enum result compile_compress(struct policy_compile *compile,
     compress->type_count = (uint32_t)policy->types.count;
     compress->min_bytes = policy->min_bytes;
     compress->level = (int)policy->level;
-    ret_set->compress = compress;
+    *ret_value = compress;
+    return GW_OK;
+}
+
+static enum result compile_compress(struct policy_compile *compile,
+                                    const struct effective *effective,
+                                    struct policy_set *ret_set, struct error *err)
+{
+    const struct effective_section section = {effective->compress,
+                                              effective->compress_origin};
+    const void *plan = NULL;
+
+    if (effective->compress != NULL && effective->compress->algorithms.count > 0 &&
+        policy_share(compile, &section, compile_section, &plan, err) != GW_OK)
+        return err->code;
+    ret_set->compress = plan;
     return GW_OK;
 }
 

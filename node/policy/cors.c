@@ -46,15 +46,12 @@ static struct slice without_default_port(struct slice origin)
                                          : origin;
 }
 
-static enum result compile_cors(struct policy_compile *compile,
-                                const struct effective *effective,
-                                struct policy_set *ret_set, struct error *err)
+static enum result compile_section(struct policy_compile *compile,
+                                   const struct effective_section *section,
+                                   const void **ret_value, struct error *err)
 {
-    const struct cors_policy *policy = effective->cors;
+    const struct cors_policy *policy = section->section;
     struct arena *arena = compile->arena;
-
-    if (policy == NULL)
-        return GW_OK;
     struct cors_plan *cors = arena_zalloc(arena, sizeof *cors);
     struct slice *origins =
         arena_alloc(arena, (policy->origins.count + 1) * sizeof *origins);
@@ -83,7 +80,21 @@ static enum result compile_cors(struct policy_compile *compile,
     if (cors->methods.data == NULL || cors->headers.data == NULL ||
         cors->expose.data == NULL || cors->max_age.data == NULL)
         return error_set(err, GW_NO_MEMORY, "compile cors");
-    ret_set->cors = cors;
+    *ret_value = cors;
+    return GW_OK;
+}
+
+static enum result compile_cors(struct policy_compile *compile,
+                                const struct effective *effective,
+                                struct policy_set *ret_set, struct error *err)
+{
+    const struct effective_section section = {effective->cors, effective->cors_origin};
+    const void *plan = NULL;
+
+    if (effective->cors != NULL &&
+        policy_share(compile, &section, compile_section, &plan, err) != GW_OK)
+        return err->code;
+    ret_set->cors = plan;
     return GW_OK;
 }
 

@@ -132,38 +132,64 @@ static uint32_t drop_overruled(struct header_change *changes, uint32_t count,
     return kept;
 }
 
-static enum result compile_direction(struct policy_compile *compile,
-                                     const struct effective_stack *stack, bool is_request,
-                                     const struct header_change **ret_changes,
-                                     uint32_t *ret_count, struct error *err)
+/* One compiled section, indexed by `is_request`. */
+struct section_changes {
+    struct header_change *changes[2];
+    uint32_t counts[2];
+};
+
+static enum result compile_section(struct policy_compile *compile,
+                                   const struct effective_section *section,
+                                   const void **ret_value, struct error *err)
+{
+    const struct headers_policy *policy = section->section;
+    struct section_changes *compiled = arena_zalloc(compile->arena, sizeof *compiled);
+
+    if (compiled == NULL)
+        return error_set(err, GW_NO_MEMORY, "compile header changes");
+    for (unsigned is_request = 2; is_request-- > 0;) {
+        const struct header_changes *from =
+            is_request ? &policy->request : &policy->response;
+        const size_t total = from->remove.count + from->replace.count + from->add.count;
+        struct header_change *changes =
+            arena_alloc(compile->arena, total * sizeof *changes);
+        if (changes == NULL)
+            return error_set(err, GW_NO_MEMORY, "compile header changes");
+        compiled->changes[is_request] = changes;
+        if (add_section(compile, section->origin.resource, from, is_request, changes,
+                        &compiled->counts[is_request], err) != GW_OK)
+            return error_wrap(err, "%s", is_request ? "request" : "response");
+    }
+    *ret_value = compiled;
+    return GW_OK;
+}
+
+/* `sections` has a struct section_changes for each item of `stack`. False: out of memory.
+ */
+static bool join_direction(struct arena *arena, const struct effective_stack *stack,
+                           const void *const *sections, bool is_request,
+                           const struct header_change **ret_changes, uint32_t *ret_count)
 {
     size_t total = 0;
     uint32_t count = 0, mandatory = UINT32_MAX;
 
-    for (size_t i = 0; i < stack->count; i++) {
-        const struct headers_policy *policy = stack->items[i].section;
-        const struct header_changes *section =
-            is_request ? &policy->request : &policy->response;
-        total += section->remove.count + section->replace.count + section->add.count;
-    }
+    for (size_t i = 0; i < stack->count; i++)
+        total += ((const struct section_changes *)sections[i])->counts[is_request];
     if (total == 0)
-        return GW_OK;
-    struct header_change *changes = arena_alloc(compile->arena, total * sizeof *changes);
+        return true;
+    struct header_change *changes = arena_alloc(arena, total * sizeof *changes);
     if (changes == NULL)
-        return error_set(err, GW_NO_MEMORY, "compile header changes");
+        return false;
     for (size_t i = 0; i < stack->count; i++) {
-        const struct headers_policy *policy = stack->items[i].section;
+        const struct section_changes *section = sections[i];
         if (is_request && stack->items[i].origin.is_mandatory && count < mandatory)
             mandatory = count;
-        enum result result = add_section(compile, stack->items[i].origin.resource,
-                                         is_request ? &policy->request : &policy->response,
-                                         is_request, changes, &count, err);
-        if (result != GW_OK)
-            return error_wrap(err, "%s", is_request ? "request" : "response");
+        for (uint32_t k = 0; k < section->counts[is_request]; k++)
+            changes[count++] = section->changes[is_request][k];
     }
     *ret_changes = changes;
     *ret_count = drop_overruled(changes, count, mandatory);
-    return GW_OK;
+    return true;
 }
 
 static enum secret_headers secret_headers_of(const struct header_change *changes,
@@ -184,16 +210,25 @@ static enum result compile_headers(struct policy_compile *compile,
                                    const struct effective *effective,
                                    struct policy_set *ret_set, struct error *err)
 {
-    enum result result =
-        compile_direction(compile, &effective->headers, true, &ret_set->request_headers,
-                          &ret_set->request_header_count, err);
-    if (result != GW_OK)
-        return result;
+    const struct effective_stack *stack = &effective->headers;
+
+    if (stack->count == 0)
+        return GW_OK;
+    const void **sections = arena_alloc(compile->arena, stack->count * sizeof(void *));
+    if (sections == NULL)
+        return error_set(err, GW_NO_MEMORY, "compile header changes");
+    for (size_t i = 0; i < stack->count; i++)
+        if (policy_share(compile, &stack->items[i], compile_section, &sections[i], err) !=
+            GW_OK)
+            return err->code;
+    if (!join_direction(compile->arena, stack, sections, true, &ret_set->request_headers,
+                        &ret_set->request_header_count) ||
+        !join_direction(compile->arena, stack, sections, false, &ret_set->response_headers,
+                        &ret_set->response_header_count))
+        return error_set(err, GW_NO_MEMORY, "compile header changes");
     ret_set->secret_headers =
         (uint8_t)secret_headers_of(ret_set->request_headers, ret_set->request_header_count);
-    return compile_direction(compile, &effective->headers, false,
-                             &ret_set->response_headers, &ret_set->response_header_count,
-                             err);
+    return GW_OK;
 }
 
 const struct policy_type policy_headers = {.name = "headers", .compile = compile_headers};

@@ -2,8 +2,8 @@
  * route on a listener (model/catalog/effective.h) into its part of a policy_set. The plan
  * carries the result, and the proxy (mostly node/proxy/filters) enforces it.
  *
- * Compilers run on the thread pool, and their errors name the section. The results live in
- * the runtime config's arena; any thread may read them. */
+ * Compilers run on the thread pool, and their errors name the section. The results are
+ * immutable; any thread may read them. */
 #ifndef GW_NODE_POLICY_POLICY_H
 #define GW_NODE_POLICY_POLICY_H
 
@@ -297,8 +297,19 @@ enum policy_note {
     NOTE_IDENTITY_HEADER, /* only the gateway may set it */
     NOTE_SECRET_HEADER,   /* redacted in the access log */
     NOTE_SECRET_QUERY,
-    NOTE_SHARED_RATE /* a rate limit counted across nodes */
+    NOTE_SHARED_RATE,  /* a rate limit counted across nodes */
+    NOTE_ALLOW_LIST,   /* an `addresses` section with `allow`, which can exempt from bans */
+    NOTE_KEY_SET,      /* the Jwks of `auth.jwt` */
+    NOTE_AUTH_SERVICE, /* the Service of `auth.forward` */
+    NOTE_COUNT
 };
+
+struct policy_compile;
+
+/* Compiles one section into compile->arena. The result must not depend on the route. */
+typedef enum result (*policy_section_fn)(struct policy_compile *compile,
+                                         const struct effective_section *section,
+                                         const void **ret_value, struct error *err);
 
 struct policy_compile {
     struct arena *arena; /* owns what the set points at */
@@ -307,9 +318,10 @@ struct policy_compile {
     void *context;
     /* May be NULL. `name` must live as long as the arena. False: out of memory. */
     bool (*note)(void *context, enum policy_note note, struct slice name);
-    /* A cache of compiled `addresses` sections by name, because their lists can be long.
-     * May be NULL. */
-    struct table *addresses;
+    /* Returns the cached result of `compile_section`, or calls it. May be NULL. */
+    enum result (*share)(void *context, const struct effective_section *section,
+                         policy_section_fn compile_section, const void **ret_value,
+                         struct error *err);
     /* Content that is sealed or a file, valid until the next call. May be NULL. */
     enum result (*open)(void *context, const struct resource *resource, const char *path,
                         const struct blob *blob, struct slice *ret_content,
@@ -319,6 +331,17 @@ struct policy_compile {
     bool (*secret_header)(void *context, const struct resource *resource, bool is_added,
                           const struct pair *pair, const struct template **ret_value);
 };
+
+/* Compiles a section that can be large, once for all routes that have it. */
+static inline enum result policy_share(struct policy_compile *compile,
+                                       const struct effective_section *section,
+                                       policy_section_fn compile_section,
+                                       const void **ret_value, struct error *err)
+{
+    return compile->share == NULL
+               ? compile_section(compile, section, ret_value, err)
+               : compile->share(compile->context, section, compile_section, ret_value, err);
+}
 
 static inline bool policy_note(struct policy_compile *compile, enum policy_note note,
                                struct slice name)

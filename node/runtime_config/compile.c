@@ -1,6 +1,6 @@
 /* Compiles a catalog into a runtime config: runs the steps in the compile_*.c files, and
- * compiles the Cluster's settings.  Everything goes into one arena, so that a runtime
- * config is freed at once. An object that cannot be compiled ends the compile with an error
+ * compiles the Cluster's settings. Each step shares what has not changed with the
+ * previous runtime config. An object that cannot be compiled ends the compile with an error
  * that names it. A setting that is stored but has no effect gets a warning. */
 #include "node/runtime_config/runtime_config_internal.h"
 
@@ -8,7 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define BLOCK_BYTES (256u * 1024)
+#define BLOCK_BYTES (16u * 1024)
 
 void compile_warn(struct compile *compile, const char *format, ...)
 {
@@ -16,37 +16,40 @@ void compile_warn(struct compile *compile, const char *format, ...)
     char text[256];
     va_list args;
 
-    if (runtime->warning_count >= WARNINGS_MAX_KEPT)
+    if (compile->object == NULL && runtime->warning_count >= WARNINGS_MAX_KEPT)
         return;
     va_start(args, format);
     vsnprintf(text, sizeof text, format, args);
     va_end(args);
+    const struct slice warning =
+        arena_printf(compile_arena(compile), "%.*s: %s", SLICE_ARG(compile->subject), text);
+    if (compile->object != NULL) {
+        struct attachment *attachment = compiled_attach(compile->object, ATTACHED_WARNING);
+        if (attachment != NULL)
+            attachment->text = warning;
+        return;
+    }
     struct slice *place =
         arena_grow(&runtime->arena, (void **)(void *)&runtime->warnings,
                    &runtime->warning_count, &runtime->warning_capacity, sizeof *place);
     if (place != NULL)
-        *place =
-            arena_printf(&runtime->arena, "%.*s: %s", SLICE_ARG(compile->subject), text);
+        *place = warning;
 }
 
 enum result compile_pattern(struct compile *compile, struct slice text,
                             const struct pattern **ret_pattern, struct error *err)
 {
-    struct runtime_config *runtime = compile->runtime;
     struct pattern *pattern = NULL;
     enum result result = pattern_new(text, &pattern, err);
 
     if (result != GW_OK)
         return result;
-    struct pattern **place = arena_grow(
-        &runtime->arena, (void **)(void *)&runtime->patterns, &runtime->pattern_count,
-        &runtime->pattern_capacity, sizeof(struct pattern *));
-    if (place == NULL) {
+    struct attachment *attachment = compiled_attach(compile->object, ATTACHED_PATTERN);
+    if (attachment == NULL) {
         pattern_free(pattern);
         return error_set(err, GW_NO_MEMORY, "compile regex");
     }
-    *place = pattern;
-    *ret_pattern = pattern;
+    *ret_pattern = attachment->pattern = pattern;
     return GW_OK;
 }
 
@@ -158,6 +161,11 @@ static enum result compile_frame(struct compile *compile, struct error *err)
     runtime->settings.vote_rate = verdicts->node_rate;
     runtime->settings.verdict_rate = verdicts->rate;
     runtime->settings.verdict_burst = policy_ms((uint64_t)verdicts->burst);
+    const struct cluster_spec *settings = catalog_settings(compile->catalog);
+    runtime->settings.never_ban = cidr_set_build(&runtime->arena, settings->never_ban.items,
+                                                 settings->never_ban.count);
+    if (runtime->settings.never_ban == NULL)
+        return error_set(err, GW_NO_MEMORY, "compile neverBan");
     if (!compile_quotas(compile))
         return error_set(err, GW_NO_MEMORY, "compile quotas");
     if (cluster != NULL && !compile_access_log(runtime, &cluster->telemetry.access_log))
@@ -181,8 +189,6 @@ enum result runtime_config_compile(const struct catalog *catalog,
     arena_init(&runtime->arena, BLOCK_BYTES, 0);
     catalog_clone(catalog, &runtime->catalog);
     arena_init(&compile.scratch, BLOCK_BYTES, 0);
-    table_init(&compile.addresses);
-    table_init(&compile.secrets);
     runtime->health_state = options->health_state;
     runtime->tls = options->tls;
     result = compile_frame(&compile, err);
@@ -200,13 +206,9 @@ enum result runtime_config_compile(const struct catalog *catalog,
     if (result == GW_OK)
         result = compile_services_finish(&compile, err);
     if (result == GW_OK)
-        result = compile_ban_exemptions(&compile, err);
-    if (result == GW_OK)
         result = compile_relay(&compile, err);
     arena_deinit(&compile.scratch);
     cow_map_deinit(&compile.touched_services);
-    table_deinit(&compile.addresses);
-    table_deinit(&compile.secrets);
     if (result != GW_OK) {
         runtime_config_dispose(runtime);
         return error_wrap(err, "compile revision %llu",

@@ -114,8 +114,7 @@ static enum result compile_listener(struct compile *compile,
     return GW_OK;
 }
 
-/* Whether routes have the same effective policy on both. */
-static bool same_class(const struct resource *a, const struct resource *b)
+bool compile_is_same_class(const struct resource *a, const struct resource *b)
 {
     const struct listener_spec *left = a->listener, *right = b->listener;
 
@@ -133,6 +132,36 @@ static bool same_class(const struct resource *a, const struct resource *b)
     return true;
 }
 
+/* Whether the Listener leaves the effective policy of every route as it is. */
+static bool adds_no_policy(const struct listener_spec *spec)
+{
+    return spec->policies.count == 0 && spec->mandatory_policies.count == 0 &&
+           spec->limits.body_bytes == EFFECTIVE_BODY_BYTES;
+}
+
+/* Listeners that add no policy are in the last class, with requests that have no Listener.
+ */
+static void assign_classes(const struct compile *compile)
+{
+    struct runtime_config *runtime = compile->runtime;
+
+    for (uint32_t i = 0; i < runtime->listener_count; i++) {
+        const struct resource *resource =
+            catalog_get(compile->catalog, KIND_LISTENER, runtime->listeners[i].name);
+        uint32_t class = adds_no_policy(resource->listener) ? UINT32_MAX : 0;
+        while (class < runtime->class_count &&
+               !compile_is_same_class(runtime->class_listeners[class], resource))
+            class ++;
+        if (class == runtime->class_count)
+            runtime->class_listeners[runtime->class_count++] = resource;
+        runtime->listener_classes[i] = class;
+    }
+    for (uint32_t i = 0; i < runtime->listener_count; i++)
+        if (runtime->listener_classes[i] == UINT32_MAX)
+            runtime->listener_classes[i] = runtime->class_count;
+    runtime->class_listeners[runtime->class_count++] = NULL;
+}
+
 enum result compile_listeners(struct compile *compile, struct error *err)
 {
     struct runtime_config *runtime = compile->runtime;
@@ -143,10 +172,10 @@ enum result compile_listeners(struct compile *compile, struct error *err)
         arena_zalloc(&runtime->arena, (count + 1) * sizeof *runtime->listeners);
     runtime->listener_classes =
         arena_zalloc(&runtime->arena, (count + 1) * sizeof *runtime->listener_classes);
-    compile->class_listeners =
+    runtime->class_listeners =
         arena_zalloc(&runtime->arena, (count + 1) * sizeof(struct resource *));
     if (runtime->listeners == NULL || runtime->listener_classes == NULL ||
-        compile->class_listeners == NULL)
+        runtime->class_listeners == NULL)
         return error_set(err, GW_NO_MEMORY, "compile listeners");
     catalog_each(compile->catalog, KIND_LISTENER, resource)
     {
@@ -160,16 +189,9 @@ enum result compile_listeners(struct compile *compile, struct error *err)
         if (result != GW_OK)
             return error_wrap(err, "%.*s", SLICE_ARG(compile->subject));
         runtime->listeners[number].number = number;
-        uint32_t class = 0;
-        while (class < runtime->class_count &&
-               !same_class(compile->class_listeners[class], resource))
-            class ++;
-        if (class == runtime->class_count)
-            compile->class_listeners[runtime->class_count++] = resource;
-        runtime->listener_classes[number] = class;
         runtime->listener_count++;
     }
-    compile->class_listeners[runtime->class_count++] = NULL;
+    assign_classes(compile);
     arena_reset(&compile->scratch);
     return GW_OK;
 }

@@ -8,11 +8,12 @@
 
 #include <stdio.h>
 
+/* The compiled route holds the reference: see route_keys_release(). */
 static enum result find_service(struct compile *compile, struct slice name,
                                 const struct service_handle **ret_service,
                                 struct error *err)
 {
-    *ret_service = compile_service_handle(compile, name);
+    *ret_service = service_handle_ref(compile_service_handle(compile, name));
     return *ret_service != NULL
                ? GW_OK
                : error_set(err, GW_INVALID, "service '%.*s' is not defined",
@@ -22,7 +23,7 @@ static enum result find_service(struct compile *compile, struct slice name,
 static enum result plan_services(struct compile *compile, const struct route_spec *spec,
                                  struct plan *plan, struct error *err)
 {
-    struct arena *arena = &compile->runtime->arena;
+    struct arena *arena = compile_arena(compile);
     size_t count = spec->split.count > 0 ? spec->split.count : 1;
     struct plan_split *splits = arena_zalloc(arena, count * sizeof *splits);
     enum result result;
@@ -76,8 +77,7 @@ static bool is_target_text(const struct template *template)
 static enum result target_template(struct compile *compile, struct slice text,
                                    const struct template **ret_template, struct error *err)
 {
-    enum result result =
-        template_compile(&compile->runtime->arena, text, ret_template, err);
+    enum result result = template_compile(compile_arena(compile), text, ret_template, err);
 
     if (result == GW_OK && !is_target_text(*ret_template))
         return error_set(err, GW_INVALID,
@@ -110,7 +110,7 @@ static enum result plan_rewrite(struct compile *compile, const struct rewrite_sp
                                 const struct router_route *route, struct plan *plan,
                                 struct error *err)
 {
-    struct arena *arena = &compile->runtime->arena;
+    struct arena *arena = compile_arena(compile);
     enum result result;
 
     if (spec->host.size > 0 &&
@@ -145,7 +145,7 @@ static enum result plan_rewrite(struct compile *compile, const struct rewrite_sp
 static enum result plan_redirect(struct compile *compile, const struct redirect_spec *spec,
                                  struct plan *plan, struct error *err)
 {
-    struct arena *arena = &compile->runtime->arena;
+    struct arena *arena = compile_arena(compile);
     const struct template *path = NULL;
     uint32_t count = 0;
 
@@ -196,11 +196,9 @@ static enum result plan_redirect(struct compile *compile, const struct redirect_
 static enum result respond_from_file(struct compile *compile, struct slice path,
                                      struct plan *plan)
 {
-    const struct compile_files *files = compile->options->files;
-    struct error err = {.text = "this node cannot read files"};
+    struct error err = ERROR_NONE;
 
-    if (files != NULL && files->read(files->owner, path, &compile->runtime->arena,
-                                     &plan->body, &err) == GW_OK)
+    if (shared_files_read_body(compile, path, &plan->body, &err) == GW_OK)
         return GW_OK;
     if (err.code == GW_NO_MEMORY)
         return GW_NO_MEMORY;
@@ -243,7 +241,7 @@ static enum result respond_inline(struct arena *arena, const struct respond_spec
 static enum result plan_respond(struct compile *compile, const struct respond_spec *spec,
                                 struct plan *plan, struct error *err)
 {
-    struct arena *arena = &compile->runtime->arena;
+    struct arena *arena = compile_arena(compile);
     struct policy_compile policy = {.arena = arena};
     struct header_change *headers =
         arena_zalloc(arena, (spec->headers.count + 1) * sizeof *headers);
@@ -270,26 +268,11 @@ static enum result plan_respond(struct compile *compile, const struct respond_sp
     return GW_OK;
 }
 
-static enum result plan_upgrades(struct compile *compile, const struct route_spec *spec,
-                                 struct plan *plan, struct error *err)
-{
-    struct arena *arena = &compile->runtime->arena;
-    struct slice *upgrades =
-        arena_zalloc(arena, (spec->upgrades.count + 1) * sizeof *upgrades);
-    if (upgrades == NULL)
-        return error_set(err, GW_NO_MEMORY, "compile upgrades");
-    for (size_t i = 0; i < spec->upgrades.count; i++)
-        upgrades[i] = arena_copy(arena, spec->upgrades.items[i]);
-    plan->upgrades = upgrades;
-    plan->upgrade_count = (uint32_t)spec->upgrades.count;
-    return GW_OK;
-}
-
 static enum result plan_maintenance(struct compile *compile,
                                     const struct maintenance_spec *spec, struct plan *plan,
                                     struct error *err)
 {
-    struct arena *arena = &compile->runtime->arena;
+    struct arena *arena = compile_arena(compile);
 
     if (spec == NULL || !spec->enabled)
         return GW_OK;
@@ -307,7 +290,7 @@ static enum result plan_maintenance(struct compile *compile,
 static enum result plan_fallback(struct compile *compile, const struct fallback_spec *spec,
                                  struct plan *plan, struct error *err)
 {
-    struct arena *arena = &compile->runtime->arena;
+    struct arena *arena = compile_arena(compile);
 
     if (spec == NULL)
         return GW_OK;
@@ -377,7 +360,7 @@ enum result compile_plan(struct compile *compile, const struct resource *resourc
     ret_plan->route = route->name;
     ret_plan->serial = compile_plan_serial();
     ret_plan->match_regex = route->pattern;
-    if (!plan_pattern(&compile->runtime->arena, route, ret_plan))
+    if (!plan_pattern(compile_arena(compile), route, ret_plan))
         return error_set(err, GW_NO_MEMORY, "compile the path");
     ret_plan->bulkhead = compile_bulkhead(&spec->bulkhead);
     result = plan_maintenance(compile, spec->maintenance, ret_plan, err);
@@ -394,10 +377,10 @@ enum result compile_plan(struct compile *compile, const struct resource *resourc
         return result == GW_OK ? result : error_wrap(err, "respond");
     }
     result = plan_services(compile, spec, ret_plan, err);
-    if (result == GW_OK)
-        result = plan_upgrades(compile, spec, ret_plan, err);
     if (result != GW_OK)
         return result;
+    ret_plan->upgrades = spec->upgrades.items;
+    ret_plan->upgrade_count = (uint32_t)spec->upgrades.count;
     if ((result = plan_fallback(compile, spec->fallback, ret_plan, err)) != GW_OK)
         return error_wrap(err, "fallback");
     if ((result = plan_mirror(compile, spec->mirror, ret_plan, err)) != GW_OK)

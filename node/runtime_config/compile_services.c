@@ -103,24 +103,6 @@ bool compile_service_use(struct compile *compile, struct slice name, enum servic
     return true;
 }
 
-static bool reset_uses(void *context, struct cow_item *item)
-{
-    struct service_record *record = touch(context, item->key);
-
-    if (record != NULL)
-        memset(record->uses, 0, sizeof record->uses);
-    return record != NULL;
-}
-
-void compile_service_uses_reset(struct compile *compile)
-{
-    struct cow_map records;
-
-    cow_map_share(&compile->runtime->services.records, &records);
-    compile->has_lost_service_uses |= !cow_map_each(&records, reset_uses, compile);
-    cow_map_deinit(&records);
-}
-
 uint32_t compile_service_route_count(const struct compile *compile, struct slice name)
 {
     const struct service_record *record = find_record(compile, name);
@@ -405,8 +387,6 @@ enum result compile_services_finish(struct compile *compile, struct error *err)
     struct finish finish = {compile, err, GW_OK};
 
     compile->subject = SLICE("Cluster");
-    if (compile->has_lost_service_uses)
-        return error_set(err, GW_NO_MEMORY, "count the uses of services");
     cow_map_each(&compile->touched_services, finish_record, &finish);
     return finish.result;
 }

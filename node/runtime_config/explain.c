@@ -71,6 +71,7 @@ void runtime_config_explain(const struct runtime_config *runtime,
 {
     const unsigned most = sizeof ret_explained->skipped / sizeof ret_explained->skipped[0];
     char why[sizeof ret_explained->skipped[0].why];
+    const struct resource *resource;
     uint32_t allowed;
 
     ret_explained->plan = runtime_config_plan(runtime, query, &allowed);
@@ -84,8 +85,9 @@ void runtime_config_explain(const struct runtime_config *runtime,
     for (int pass = 0; pass < 3; pass++) {
         if (pass == 2 && ret_explained->plan != NULL)
             break;
-        for (uint32_t i = 0; i < runtime->route_count; i++) {
-            const struct router_route *route = &runtime->routes[i];
+        catalog_each(&runtime->catalog, KIND_ROUTE, resource)
+        {
+            const struct router_route *route = &routes_find(runtime, resource->name)->match;
             if (ret_explained->skipped_count == most)
                 return;
             if (ret_explained->plan != NULL &&
@@ -160,14 +162,16 @@ void runtime_config_explain_tcp(const struct runtime_config *runtime,
     const struct route_query query = {
         .listener = listener, .host = name, .path = SLICE("/"), .message = &nothing};
     char why[sizeof ret_explained->skipped[0].why];
+    const struct resource *resource;
 
     ret_explained->plan = listener->tcp != NULL
                               ? listener->tcp
                               : runtime_config_plan_of_name(runtime, listener, name);
     ret_explained->skipped_count = 0;
     for (int pass = 0; pass < 2; pass++)
-        for (uint32_t i = 0; i < runtime->route_count; i++) {
-            const struct router_route *route = &runtime->routes[i];
+        catalog_each(&runtime->catalog, KIND_ROUTE, resource)
+        {
+            const struct router_route *route = &routes_find(runtime, resource->name)->match;
             bool fits = listener->tcp != NULL ? names_listener(route, &query)
                                               : router_host_matches(route, name);
             bool is_listed = pass == 0 ? fits

@@ -48,18 +48,17 @@ enum result https_redirect_compile(struct compile *compile,
                                    struct runtime_config_listener *listener,
                                    struct error *err)
 {
-    struct runtime_config *runtime = compile->runtime;
-    struct router_route *routes =
-        arena_alloc(&runtime->arena, 2 * spec->https_redirects.count * sizeof *routes);
+    struct routes *owner = &compile->runtime->routes;
+    struct router_route *routes = arena_alloc(
+        compile_arena(compile), 2 * spec->https_redirects.count * sizeof *routes);
     size_t count = 0;
 
     if (routes == NULL)
         return error_set(err, GW_NO_MEMORY, "compile httpsRedirects");
     for (size_t i = 0; i < spec->https_redirects.count; i++) {
         const struct https_redirect *redirect = &spec->https_redirects.items[i];
-        struct plan *plan = &runtime->plans[runtime->plan_count];
+        struct plan *plan = &owner->listener_plans[owner->listener_plan_count++];
         *plan = *base;
-        runtime->plan_count++;
         plan->action = PLAN_REDIRECT;
         plan->status = 308; /* keeps the method and the body (RFC 9110 §15.4.9) */
         plan->https_port = target_port(compile, redirect);
@@ -70,7 +69,7 @@ enum result https_redirect_compile(struct compile *compile,
                         &not_redirected, &routes[count++], err) != GW_OK))
             return err->code;
     }
-    listener->https_redirects = router_build(&runtime->arena, routes, count);
+    listener->https_redirects = router_build(compile_arena(compile), routes, count);
     return listener->https_redirects == NULL
                ? error_set(err, GW_NO_MEMORY, "compile httpsRedirects")
                : GW_OK;

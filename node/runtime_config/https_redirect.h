@@ -6,7 +6,7 @@
 #include "node/runtime_config/runtime_config_internal.h"
 
 /* Compiles the redirects of `listener`. Each gets a copy of `base` as its plan, appended to
- * the runtime config's plans. */
+ * the runtime config's listener plans. */
 enum result https_redirect_compile(struct compile *compile,
                                    const struct listener_spec *spec,
                                    const struct plan *base,

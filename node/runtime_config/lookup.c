@@ -1,24 +1,15 @@
-/* Routes are sorted by name, so a lookup is a binary search. */
+/* Lookups by name in a runtime config. */
 #include "node/runtime_config/lookup.h"
 
 #include "node/runtime_config/runtime_config_internal.h"
 
 #include <stdlib.h>
 
-static int compare_name(const void *name, const void *route)
-{
-    return slice_compare(*(const struct slice *)name,
-                         ((const struct router_route *)route)->name);
-}
-
 const struct plan *lookup_route(const struct runtime_config *runtime,
                                 const struct runtime_config_listener *listener,
                                 struct slice route)
 {
-    if (runtime->route_count == 0)
-        return NULL;
-    const struct router_route *found =
-        bsearch(&route, runtime->routes, runtime->route_count, sizeof *found, compare_name);
+    const struct compiled_route *found = routes_find(runtime, route);
 
     return found == NULL ? NULL
                          : &found->plans[runtime->listener_classes[listener->number]];

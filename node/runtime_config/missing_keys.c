@@ -1,4 +1,4 @@
-/* Scans all plans for each key set that has no keys. */
+/* Finds the key sets that have no keys, and that some policy uses. */
 #include "node/runtime_config/missing_keys.h"
 
 #include "node/runtime_config/runtime_config_internal.h"
@@ -6,13 +6,8 @@
 
 static bool is_used(const struct runtime_config *runtime, const struct key_set *set)
 {
-    for (uint32_t i = 0; i < runtime->plan_count; i++) {
-        const struct plan_auth *auth = runtime->plans[i].policy->auth;
-        if (auth != NULL && auth->auth != NULL && auth->auth->jwt != NULL &&
-            slice_equal(auth->auth->jwt->jwks, set->name))
-            return true;
-    }
-    return false;
+    return route_index_users(&runtime->routes.index, INDEX_NOTES + NOTE_KEY_SET, set->name)
+               ->count > 0;
 }
 
 void missing_keys_each(const struct runtime_config *runtime, missing_keys_fn visit,

@@ -63,12 +63,13 @@ static const struct router_route *find_route(const struct check *check, struct s
 {
     const struct runtime_config *runtime = check->runtime;
     const bool is_decoded =
-        (reading & PATH_DECODE_RESERVED) != 0 && runtime->decoded_router != NULL;
+        (reading & PATH_DECODE_RESERVED) != 0 && runtime->routes.decoded_router != NULL;
     struct route_query query = *check->query;
 
     query.path = path;
-    const struct plan *plans = router_find(
-        is_decoded ? runtime->decoded_router : runtime->router, &query, ret_allowed);
+    const struct plan *plans =
+        router_find(is_decoded ? runtime->routes.decoded_router : runtime->routes.router,
+                    &query, ret_allowed);
     return plans == NULL ? NULL : plans->match;
 }
 
@@ -98,16 +99,15 @@ static bool route_still_matches(const struct check *check, struct slice path,
 /* Whether two routes are for the same path, spelled in two ways: "/a:b" and "/a%3Ab". */
 static bool is_other_spelling(const struct check *check, const struct router_route *other)
 {
-    const struct router_route *routes = check->runtime->routes;
-    const struct router_route *decoded = check->runtime->decoded_routes;
-
-    return decoded != NULL && other->path_type == check->route->path_type &&
+    return check->runtime->routes.decoded_router != NULL &&
+           other->path_type == check->route->path_type &&
            other->path_type != ROUTE_PATH_REGEX &&
            other->priority == check->route->priority &&
            (other->host_count > 0) == (check->route->host_count > 0) &&
            other->has_methods == check->route->has_methods &&
            other->is_conditional == check->route->is_conditional &&
-           slice_equal(decoded[other - routes].path, decoded[check->route - routes].path);
+           slice_equal(compiled_route_of_match(other)->decoded->path,
+                       compiled_route_of_match(check->route)->decoded->path);
 }
 
 /* Whether `plan` could stop, limit or sanitise a request that `chosen` forwards. */
@@ -133,7 +133,7 @@ static const struct plan *plan_of(const struct check *check,
 static bool is_covered(const struct check *check, const struct router_route *other)
 {
     return !forwards_normal_form(check->query) &&
-           route_terms_cover(check->runtime, check->plan, plan_of(check, other));
+           route_terms_cover(check->plan, plan_of(check, other));
 }
 
 /* Whether a reading may lead to `other`, which is NULL for no route. `allowed` has the
@@ -173,22 +173,30 @@ static bool reading_keeps_route(const struct check *check, struct slice path,
            route_still_matches(check, read, reading);
 }
 
+struct start_check {
+    const struct check *check;
+    struct slice start;
+};
+
+static bool cannot_change_match(void *context, const struct router_route *route)
+{
+    const struct start_check *start_check = context;
+    const struct check *check = start_check->check;
+
+    return (route->path_type != ROUTE_PATH_REGEX &&
+            !path_reading_may_change_match(start_check->start, route->path,
+                                           route->path_type == ROUTE_PATH_PREFIX)) ||
+           (route->plans != check->route->plans && is_covered(check, route));
+}
+
 /* Whether the start of the path decides the route, however the rest is read. This visits
- * every route, so it is only for a path that has too many readings to route each. */
+ * every route of the host, so it is only for a path that has too many readings to route
+ * each. */
 static bool start_decides_route(const struct check *check, struct slice path)
 {
-    const struct slice start = path_reading_fixed_start(path);
-
-    for (uint32_t i = 0; i < check->runtime->route_count; i++) {
-        const struct router_route *route = &check->runtime->routes[i];
-        if (router_host_matches(route, check->query->host) &&
-            (route->path_type == ROUTE_PATH_REGEX ||
-             path_reading_may_change_match(start, route->path,
-                                           route->path_type == ROUTE_PATH_PREFIX)) &&
-            (route == check->route || !is_covered(check, route)))
-            return false;
-    }
-    return true;
+    return router_visit_host(check->runtime->routes.router, check->query->host,
+                             cannot_change_match,
+                             &(struct start_check){check, path_reading_fixed_start(path)});
 }
 
 /* `path` is the normal form, or a variant of it that an upstream may see. */
@@ -197,7 +205,7 @@ static enum result check_readings(const struct check *check, struct slice path)
     unsigned steps = path_reading_steps(path);
     uint32_t allowed;
 
-    if (check->runtime->decoded_router != NULL)
+    if (check->runtime->routes.decoded_router != NULL)
         steps |= PATH_DECODE_RESERVED;
     if (path.data != check->query->path.data &&
         find_route(check, path, 0, &allowed) != check->route)
@@ -266,7 +274,7 @@ enum result request_path_check(const struct runtime_config *runtime,
                                struct route_query *query, const struct plan *plan,
                                struct arena *arena)
 {
-    if (query->sent_path.data == NULL && runtime->decoded_router == NULL)
+    if (query->sent_path.data == NULL && runtime->routes.decoded_router == NULL)
         return GW_OK;
     /* An auth service gets the same path as the upstream, and its rules are unknown. */
     if (has_forward_auth(plan) && is_obfuscated(query->sent_path))
@@ -315,46 +323,26 @@ static bool decode_route(struct compile *compile, struct router_route *route)
     }
     if ((path_reading_steps(route->path) & PATH_DECODE_RESERVED) == 0)
         return true;
-    char *out = arena_alloc(&compile->runtime->arena, route->path.size);
+    char *out = arena_alloc(compile_arena(compile), route->path.size);
     if (out != NULL)
         route->path = path_reading_apply(route->path, PATH_DECODE_RESERVED, out);
     return out != NULL;
 }
 
-/* A route for "/a%3Ab" must also be found for "/a:b", which is the same path to a server
- * that decodes. Most configurations have no such route and need no second router. */
-static bool compile_decoded_router(struct compile *compile)
+bool request_path_compile(struct compile *compile, struct compiled_route *route)
 {
-    struct runtime_config *runtime = compile->runtime;
-    struct router_route *routes = NULL;
-    const size_t size = runtime->route_count * sizeof *routes;
+    struct router_route decoded = route->match;
 
-    for (uint32_t i = 0; i < runtime->route_count; i++) {
-        const struct router_route *route = &runtime->routes[i];
-        struct router_route decoded = *route;
-        if (route->path_type == ROUTE_PATH_REGEX)
-            compile->subject =
-                arena_printf(&compile->scratch, "Route/%.*s", SLICE_ARG(route->name));
-        if (!decode_route(compile, &decoded))
-            return false;
-        if (decoded.path.data == route->path.data && decoded.pattern == route->pattern)
-            continue;
-        if (routes == NULL) {
-            routes = arena_alloc(&runtime->arena, size);
-            if (routes == NULL)
-                return false;
-            memcpy(routes, runtime->routes, size);
-        }
-        routes[i] = decoded;
-    }
-    if (routes == NULL)
+    route->decoded = &route->match;
+    if (!route_terms_compile(compile, route) || !decode_route(compile, &decoded))
+        return false;
+    if (decoded.path.data == route->match.path.data &&
+        decoded.pattern == route->match.pattern)
         return true;
-    runtime->decoded_routes = routes;
-    runtime->decoded_router = router_build(&runtime->arena, routes, runtime->route_count);
-    return runtime->decoded_router != NULL;
-}
-
-bool request_path_compile(struct compile *compile)
-{
-    return route_terms_compile(compile) && compile_decoded_router(compile);
+    struct router_route *copy = arena_alloc(compile_arena(compile), sizeof *copy);
+    if (copy == NULL)
+        return false;
+    *copy = decoded;
+    route->decoded = copy;
+    return true;
 }

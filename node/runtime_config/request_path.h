@@ -7,6 +7,7 @@
 #include "node/runtime_config/runtime_config.h"
 
 struct compile;
+struct compiled_route;
 
 /* Sets query->path and query->sent_path from the path of the request target. The query's
  * `listener` and `query` are set already. An ordinary path borrows `raw`, others live in
@@ -23,8 +24,8 @@ enum result request_path_check(const struct runtime_config *runtime,
                                struct route_query *query, const struct plan *plan,
                                struct arena *arena);
 
-/* Builds what request_path_check needs, after the routes are compiled. False: out of
- * memory. */
-bool request_path_compile(struct compile *compile);
+/* Adds what request_path_check needs to a route that has its match. False: out of memory.
+ */
+bool request_path_compile(struct compile *compile, struct compiled_route *route);
 
 #endif

@@ -53,7 +53,7 @@ static enum result mark_regex(struct compile *compile, struct router_route *rout
 {
     struct route_spelling *spelling = &route->spelling;
 
-    spelling->normal_regex = match_form_regex(&compile->runtime->arena, route->path);
+    spelling->normal_regex = match_form_regex(compile_arena(compile), route->path);
     if (spelling->normal_regex.data == NULL)
         return error_set(err, GW_NO_MEMORY, "compile regex");
     if (slice_equal(spelling->normal_regex, route->path))
@@ -64,7 +64,7 @@ static enum result mark_regex(struct compile *compile, struct router_route *rout
 enum result route_spelling_compile(struct compile *compile, const struct route_match *match,
                                    struct router_route *route, struct error *err)
 {
-    if (!mark_hosts(&compile->runtime->arena, match, route))
+    if (!mark_hosts(compile_arena(compile), match, route))
         return error_set(err, GW_NO_MEMORY, "compile hosts");
     if (route->path_type == ROUTE_PATH_REGEX)
         return mark_regex(compile, route, err);

@@ -19,11 +19,6 @@ struct term {
     unsigned flags;
 };
 
-struct route_terms {
-    struct term *items; /* in the order in which they apply */
-    size_t count;
-};
-
 static const struct {
     const char *name;
     unsigned flags;
@@ -128,7 +123,7 @@ static struct slice pack_field(struct collector *collector, const struct field *
     buffer_reset(&collector->packed);
     schema_pack(&collector->packed, &(struct schema){.fields = only}, object);
     return collector->packed.failed ? (struct slice){NULL, 0}
-                                    : arena_copy(&collector->compile->runtime->arena,
+                                    : arena_copy(compile_arena(collector->compile),
                                                  buffer_slice(&collector->packed));
 }
 
@@ -159,45 +154,43 @@ static bool collect_fields(struct collector *collector, const struct schema *sch
 static bool collect_route(struct collector *collector, const struct route_spec *route,
                           struct route_terms *ret_terms)
 {
-    struct arena *arena = &collector->compile->runtime->arena;
+    struct arena *arena = compile_arena(collector->compile);
 
-    collector->count = 0;
     for (size_t i = 0; i < route->policies.count; i++) {
-        const struct slice name = arena_copy(arena, route->policies.items[i]);
+        const struct slice name = route->policies.items[i];
         const struct resource *policy =
-            catalog_get(collector->compile->catalog, KIND_POLICY, route->policies.items[i]);
-        if (name.data == NULL ||
-            (policy != NULL &&
-             !collect_fields(collector, &policy_schema, policy->policy, name)))
+            catalog_get(collector->compile->catalog, KIND_POLICY, name);
+        if (policy != NULL &&
+            !collect_fields(collector, &policy_schema, policy->policy, name))
             return false;
     }
     if (!collect_fields(collector, &policy_schema, &route->policy, SLICE("")) ||
         !collect_fields(collector, &route_schema, route, SLICE("")))
         return false;
-    ret_terms->count = collector->count;
-    ret_terms->items = arena_alloc(arena, collector->count * sizeof(struct term));
-    for (size_t i = 0; ret_terms->items != NULL && i < collector->count; i++)
-        ret_terms->items[i] = collector->items[i];
-    return ret_terms->items != NULL;
+    struct term *items = arena_alloc(arena, collector->count * sizeof *items);
+    for (size_t i = 0; items != NULL && i < collector->count; i++)
+        items[i] = collector->items[i];
+    *ret_terms = (struct route_terms){items, collector->count};
+    return items != NULL;
 }
 
-bool route_terms_compile(struct compile *compile)
+bool route_terms_compile(struct compile *compile, struct compiled_route *route)
 {
-    struct runtime_config *runtime = compile->runtime;
     struct collector collector = {.compile = compile};
-    struct route_terms *terms =
-        arena_alloc(&runtime->arena, (runtime->route_count + 1) * sizeof *terms);
-    const struct resource *resource;
-    bool is_complete = terms != NULL;
 
-    runtime->route_terms = terms;
     buffer_init(&collector.packed, 0);
-    catalog_each(compile->catalog, KIND_ROUTE, resource)
-    {
-        is_complete = is_complete && collect_route(&collector, resource->route, terms++);
-    }
+    const bool is_complete =
+        collect_route(&collector, route->base.resource->route, &route->terms);
     buffer_deinit(&collector.packed);
     return is_complete;
+}
+
+size_t route_terms_expected_bytes(const struct route_spec *spec)
+{
+    const size_t packing = 5; /* a map, a field number, a length and the NUL */
+
+    return arena_rounded((1 + spec->policies.count) * sizeof(struct term)) +
+           arena_rounded(spec->service.size + packing);
 }
 
 /* ---- comparing ---- */
@@ -251,11 +244,10 @@ static size_t skip_terms(const struct route_terms *terms, size_t at,
     return at;
 }
 
-bool route_terms_cover(const struct runtime_config *runtime, const struct plan *chosen,
-                       const struct plan *other)
+bool route_terms_cover(const struct plan *chosen, const struct plan *other)
 {
-    const struct route_terms *has = &runtime->route_terms[chosen->match - runtime->routes];
-    const struct route_terms *needs = &runtime->route_terms[other->match - runtime->routes];
+    const struct route_terms *has = &compiled_route_of_match(chosen->match)->terms;
+    const struct route_terms *needs = &compiled_route_of_match(other->match)->terms;
     size_t found = 0;
 
     for (size_t i = 0; i < has->count; i++) {

@@ -1,17 +1,18 @@
 /* The settings that a Route applies to its requests, in a form that two Routes can be
  * compared by. An ambiguous path is served only if that skips none of them
- * (request_path.h). Read-only once compiled, in the runtime config's arena; any thread. */
+ * (request_path.h). Read-only once compiled; any thread. */
 #ifndef GW_NODE_RUNTIME_CONFIG_ROUTE_TERMS_H
 #define GW_NODE_RUNTIME_CONFIG_ROUTE_TERMS_H
 
 #include "node/runtime_config/runtime_config_internal.h"
 
-/* Fills runtime->route_terms, after the routes are compiled. False: out of memory. */
-bool route_terms_compile(struct compile *compile);
+/* Fills route->terms. False: out of memory. */
+bool route_terms_compile(struct compile *compile, struct compiled_route *route);
+/* What route_terms_compile() allocates for a typical Route. */
+size_t route_terms_expected_bytes(const struct route_spec *spec);
 
 /* Whether `chosen` sends a request to the same place as `other`, and enforces all that
  * `other` would. Both are plans of Routes, for the same Listener. False when in doubt. */
-bool route_terms_cover(const struct runtime_config *runtime, const struct plan *chosen,
-                       const struct plan *other);
+bool route_terms_cover(const struct plan *chosen, const struct plan *other);
 
 #endif

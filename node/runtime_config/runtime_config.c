@@ -37,10 +37,9 @@ void runtime_config_dispose(struct runtime_config *runtime)
         return;
     for (size_t i = 0; i < runtime->slot_count; i++)
         health_slot_unref(runtime->health_state, runtime->slots[i]);
+    routes_deinit(&runtime->routes);
     service_set_deinit(&runtime->services);
     cow_item_unref(runtime->relay_gateways);
-    for (size_t i = 0; i < runtime->pattern_count; i++)
-        pattern_free(runtime->patterns[i]);
     for (uint32_t i = 0; i < runtime->key_set_count; i++)
         jwks_unref(runtime->key_sets[i].jwks);
     if (runtime->tls != NULL) {
@@ -59,17 +58,6 @@ void runtime_config_dispose(struct runtime_config *runtime)
 uint64_t runtime_config_revision(const struct runtime_config *runtime)
 {
     return runtime->revision;
-}
-
-uint32_t runtime_config_plan_count(const struct runtime_config *runtime)
-{
-    return runtime->plan_count;
-}
-
-const struct plan *runtime_config_plan_at(const struct runtime_config *runtime,
-                                          uint32_t number)
-{
-    return number < runtime_config_plan_count(runtime) ? &runtime->plans[number] : NULL;
 }
 
 uint32_t runtime_config_listener_count(const struct runtime_config *runtime)
@@ -167,7 +155,7 @@ static const struct plan *plan_found(const struct runtime_config *runtime,
 
 void runtime_config_prefetch(const struct runtime_config *runtime, struct slice host)
 {
-    router_prefetch(runtime->router, host);
+    router_prefetch(runtime->routes.router, host);
 }
 
 const struct plan *runtime_config_plan(const struct runtime_config *runtime,
@@ -180,7 +168,7 @@ const struct plan *runtime_config_plan(const struct runtime_config *runtime,
         if (redirect != NULL)
             return redirect;
     }
-    return plan_found(runtime, runtime->router, query, ret_allowed);
+    return plan_found(runtime, runtime->routes.router, query, ret_allowed);
 }
 
 struct slice route_query_url_host(const struct route_query *query)
@@ -201,8 +189,9 @@ runtime_config_plan_of_name(const struct runtime_config *runtime,
         .listener = listener, .host = name, .path = SLICE("/")};
     uint32_t allowed;
 
-    return runtime->names == NULL ? NULL
-                                  : plan_found(runtime, runtime->names, &query, &allowed);
+    return runtime->routes.sni_router == NULL
+               ? NULL
+               : plan_found(runtime, runtime->routes.sni_router, &query, &allowed);
 }
 
 const struct target_endpoint *runtime_config_endpoint(const struct target_service *service,

@@ -377,10 +377,12 @@ struct compile_keys {
 /* Hooks that read the node's files and sealed values. Without them, neither can be read. */
 struct compile_files {
     void *owner;
-    /* Returns the content, in `arena` or in one passed earlier for the same runtime
-     * config. */
-    enum result (*read)(void *owner, struct slice path, struct arena *arena,
-                        struct slice *ret_content, struct error *err);
+    /* Changes whenever `open` may give other results for the same sealed values. */
+    uint64_t key_version;
+    /* Returns the content of a response body. It is valid until the next call, and the same
+     * throughout a compile. */
+    enum result (*read)(void *owner, struct slice path, struct slice *ret_content,
+                        struct error *err);
     /* Returns the secret content of the field at `path`. It is valid until the next
      * call. */
     enum result (*open)(void *owner, const struct resource *resource, const char *path,
@@ -390,11 +392,12 @@ struct compile_files {
 
 /* What the filter chain of one plan is compiled from. */
 struct filter_compile {
-    struct arena *arena; /* of the runtime config */
+    struct arena *arena; /* lives as long as the plan */
     const struct plan
         *plan; /* complete but for its chain; NULL: requests without a route */
     const struct effective *effective; /* borrowed; NULL: no Policy applies */
     const struct filter_chain *shared; /* the chains that later plans may reuse */
+    struct arena *shared_arena;        /* for those chains */
 };
 typedef enum result (*compile_filters_fn)(struct filter_compile *compile,
                                           const struct filter_chain **ret_chain,
@@ -469,12 +472,9 @@ struct runtime_config_settings {
     uint64_t identity_sizes;
     bool watches_routes;              /* some route has anomaly detection */
     const struct cidr_set *never_ban; /* wins over bans */
-    const struct cidr_set *const
-        *allowed; /* all `addresses.allow` lists; they can exempt from bans */
-    uint32_t allowed_count;
 };
 
-/* Runs on the thread pool; 10,000 routes take about 100 ms. The catalog must have passed
+/* Runs on the thread pool, one compile at a time. The catalog must have passed
  * catalog_check(). If something still fails to compile, such as a regex, this returns an
  * error and the previous runtime config stays in use. */
 enum result runtime_config_compile(const struct catalog *catalog,
@@ -487,9 +487,22 @@ void runtime_config_unref(struct runtime_config *runtime);
 void runtime_config_dispose(struct runtime_config *runtime);
 
 uint64_t runtime_config_revision(const struct runtime_config *runtime);
-uint32_t runtime_config_plan_count(const struct runtime_config *runtime);
-const struct plan *runtime_config_plan_at(const struct runtime_config *runtime,
-                                          uint32_t number);
+uint32_t runtime_config_route_count(const struct runtime_config *runtime);
+/* A Route's plan on the first class of listeners. NULL: there is no such Route. */
+const struct plan *runtime_config_route_plan(const struct runtime_config *runtime,
+                                             struct slice name);
+/* False stops the iteration. */
+typedef bool (*plan_visit_fn)(void *context, const struct plan *plan);
+/* Visits the plans of all Routes, in the order of their names, and then those of Listeners.
+ */
+void runtime_config_each_plan(const struct runtime_config *runtime, plan_visit_fn visit,
+                              void *context);
+/* Visits only the plans that have a `route_stat`, in no particular order. */
+void runtime_config_each_watched_plan(const struct runtime_config *runtime,
+                                      plan_visit_fn visit, void *context);
+/* Whether any `addresses.allow` list has the address, which can exempt it from bans. */
+bool runtime_config_has_allowed(const struct runtime_config *runtime, const uint8_t *ip,
+                                bool is_ip6);
 uint32_t runtime_config_listener_count(const struct runtime_config *runtime);
 const struct runtime_config_listener *
 runtime_config_listener_at(const struct runtime_config *runtime, uint32_t number);

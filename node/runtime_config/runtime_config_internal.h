@@ -4,6 +4,7 @@
 #define GW_NODE_RUNTIME_CONFIG_RUNTIME_CONFIG_INTERNAL_H
 
 #include "node/runtime_config/router/router.h"
+#include "node/runtime_config/routes.h"
 #include "node/runtime_config/runtime_config.h"
 #include "node/runtime_config/service_set.h"
 #include "node/runtime_config/unreadable.h"
@@ -19,7 +20,7 @@ struct path_regex {
 
 struct runtime_config {
     atomic_uint references;
-    struct arena arena;     /* owns all below, except patterns and health slots */
+    struct arena arena;     /* owns what is not shared with other revisions */
     struct catalog catalog; /* a clone, against which the next compile finds changes */
     uint64_t revision;
     struct slice node_name, node_region, node_zone;
@@ -32,17 +33,9 @@ struct runtime_config {
      * of a request without a listener. */
     uint32_t *listener_classes; /* by number */
     uint32_t class_count;
-    struct router_route *routes; /* by name */
-    uint32_t route_count;
-    struct plan *plans; /* route by route, one for each class; then those of listeners */
-    uint32_t plan_count;
+    const struct resource **class_listeners; /* one of each class; the last is NULL */
+    struct routes routes;
     const struct filter_chain *unrouted_filters;
-    struct router *router;
-    const struct route_terms *route_terms; /* of each route */
-    /* The routes with reserved characters decoded. NULL: none has an escaped one. */
-    const struct router_route *decoded_routes;
-    struct router *decoded_router;
-    struct router *names; /* the SNI router; NULL: no tls-passthrough Listener */
 
     struct breaker_rules path_rules;
     bool shares_rates;
@@ -51,8 +44,6 @@ struct runtime_config {
     struct health_state *health_state;  /* borrowed; outlives all runtime configs */
     struct health_slot **slots;
     size_t slot_count, slot_capacity;
-    struct pattern **patterns; /* owned */
-    size_t pattern_count, pattern_capacity;
     struct slice *warnings;
     size_t warning_count, warning_capacity;
     struct unreadable unreadable[UNREADABLE_MAX];
@@ -72,24 +63,28 @@ struct compile {
     struct runtime_config *runtime;
     const struct catalog *catalog;
     const struct compile_options *options;
-    const struct runtime_config *previous;   /* NULL: compile everything */
-    const struct resource **class_listeners; /* one of each class; NULL: none */
+    const struct runtime_config *previous; /* NULL: compile everything */
     struct arena scratch;
     const struct consumers *consumers; /* NULL until the Consumers are compiled */
-    struct table addresses;            /* addresses sections so far, by name */
-    struct table secrets;              /* secret headers that were opened so far */
-    struct slice subject;              /* "Route/hello", for warnings */
-    struct cow_map touched_services;   /* see compile_services.c */
-    bool has_lost_service_uses;        /* compile_service_uses_reset() ran out of memory */
-    const struct filter_chain *shared_chains; /* see struct filter_compile */
+    struct compiled *object; /* that is being compiled; NULL: the runtime config itself */
+    struct routes_compile *routes; /* NULL outside compile_routes() */
+    bool is_out_of_memory; /* while reading a file or a secret, which must not be cached */
+    struct slice subject;  /* "Route/hello", for warnings */
+    struct cow_map touched_services; /* see compile_services.c */
 };
+
+/* The arena of the object that is being compiled. */
+static inline struct arena *compile_arena(const struct compile *compile)
+{
+    return compile->object != NULL ? &compile->object->arena : &compile->runtime->arena;
+}
 
 void compile_warn(struct compile *compile, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 /* compile_secret.c: the hook `secret_header` of struct policy_compile. */
 bool compile_secret_header(void *context, const struct resource *resource, bool is_added,
                            const struct pair *pair, const struct template **ret_value);
-/* A pattern that the runtime config owns. */
+/* A pattern that compile->object owns. */
 enum result compile_pattern(struct compile *compile, struct slice text,
                             const struct pattern **ret_pattern, struct error *err);
 /* The same for a regex that is matched against the normal form of paths. */
@@ -117,26 +112,20 @@ bool compile_health_settings(struct compile *compile, struct arena *arena,
                              struct target_service *service);
 /* compile_quotas.c; false: out of memory. */
 bool compile_quotas(struct compile *compile);
-/* compile_route.c; `plan` and `effective` as in struct filter_compile. */
+/* compile_routes.c; `plan` and `effective` as in struct filter_compile. */
 enum result compile_filters(struct compile *compile, const struct plan *plan,
                             const struct effective *effective,
                             const struct filter_chain **ret_chain, struct error *err);
 /* compile_auth.c */
-enum result compile_ban_exemptions(struct compile *compile, struct error *err);
 enum result compile_consumers(struct compile *compile, struct error *err);
 enum result compile_key_sets(struct compile *compile, struct error *err);
 /* As `open` of compile_files; `context` is the compile. */
 enum result compile_open(void *context, const struct resource *resource, const char *path,
                          const struct blob *blob, struct slice *ret_content,
                          struct error *err);
-bool compile_note(void *context, enum policy_note note, struct slice name);
-enum result compile_auth(struct compile *compile, const struct policy_set *set,
-                         struct plan_policy *plan, struct error *err);
 /* Returns a health state slot. The runtime config holds the reference. */
 enum result compile_slot(struct compile *compile, struct slice key,
                          struct health_slot **ret_slot, struct error *err);
-/* route_keys.c: after the plans of Routes and Listeners. */
-enum result compile_route_keys(struct compile *compile, struct error *err);
 /* How a Route or a Listener uses a Service. */
 enum service_use {
     SERVICE_USE_ROUTE,     /* it sends requests there, also as a fallback; counted once */
@@ -151,8 +140,6 @@ const struct service_handle *compile_service_handle(const struct compile *compil
  * The Service need not be defined. False: out of memory. */
 bool compile_service_use(struct compile *compile, struct slice name, enum service_use use,
                          int change);
-/* Removes all uses, before all Routes and Listeners are counted again. */
-void compile_service_uses_reset(struct compile *compile);
 /* The uses of SERVICE_USE_ROUTE so far. */
 uint32_t compile_service_route_count(const struct compile *compile, struct slice name);
 /* Completes the Services once all uses are known. Earlier steps see only their handles. */
@@ -182,7 +169,10 @@ enum result compile_relay(struct compile *compile, struct error *err);
 enum result compile_services(struct compile *compile, struct error *err);
 enum result compile_listeners(struct compile *compile, struct error *err);
 enum result compile_routes(struct compile *compile, struct error *err);
-/* Copies the hosts of `match` into `route`, in the form that requests have them. */
+/* compile_listener.c: whether routes have the same effective policy on both Listeners. */
+bool compile_is_same_class(const struct resource *a, const struct resource *b);
+/* Sets the hosts of `route`, in the form that requests have them. It borrows from `match`.
+ */
 enum result compile_hosts(struct compile *compile, const struct route_match *match,
                           struct router_route *route, struct error *err);
 /* Returns a new value for the `serial` of a plan. */

@@ -9,7 +9,7 @@ set(separate
   node/health/check_test
   node/proxy/worker/malloc_test node/proxy/worker/publish_test node/proxy/forward/retry_test node/proxy/filters/revocation_test
   node/proxy/upstream/shortage_test node/proxy/io/io_ring_test
-  node/runtime_config/accepted_rules_test
+  node/runtime_config/accepted_rules_test node/runtime_config/incremental_test
   raft/member/pending_calls_test
   store/env_room_test)
 

@@ -160,18 +160,10 @@ static void emit_route_service(struct description *description, const struct pla
     json_write_object_end(writer);
 }
 
-static const struct plan *plan_named(const struct runtime_config *runtime,
-                                     struct slice route)
-{
-    for (uint32_t i = 0; i < runtime_config_plan_count(runtime); i++)
-        if (slice_equal(runtime_config_plan_at(runtime, i)->route, route))
-            return runtime_config_plan_at(runtime, i);
-    return NULL;
-}
-
 static void describe_route(struct description *description)
 {
-    const struct plan *plan = plan_named(description->runtime, description->resource->name);
+    const struct plan *plan =
+        runtime_config_route_plan(description->runtime, description->resource->name);
     struct json_writer *writer = &description->writer;
 
     emit_word(writer, "state",

@@ -18,8 +18,6 @@ struct page {
     enum result access; /* node_file_check() before the last read */
     struct error err;   /* of the last read */
     uint64_t round;     /* the compile that last used it */
-    struct slice
-        copied; /* its copy in that compile's runtime config; data NULL: none yet */
 };
 
 static void page_deinit(struct page *page)
@@ -113,7 +111,6 @@ static struct page *current_page(struct file_cache *cache, struct slice path, bo
     }
     if (page->round != cache->round) {
         page->round = cache->round;
-        page->copied = (struct slice){NULL, 0};
         if (!page->has_content || is_stale(page))
             read_page(page);
     }
@@ -124,18 +121,14 @@ static struct page *current_page(struct file_cache *cache, struct slice path, bo
     return page;
 }
 
-static enum result read_file(void *owner, struct slice path, struct arena *arena,
-                             struct slice *ret_content, struct error *err)
+static enum result read_file(void *owner, struct slice path, struct slice *ret_content,
+                             struct error *err)
 {
     struct page *page = current_page(owner, path, true, err);
 
     if (page == NULL)
         return err->code;
-    if (page->copied.data == NULL)
-        page->copied = arena_copy(arena, buffer_slice(&page->content));
-    if (page->copied.data == NULL)
-        return error_set(err, GW_NO_MEMORY, "out of memory");
-    *ret_content = page->copied;
+    *ret_content = buffer_slice(&page->content);
     return GW_OK;
 }
 
@@ -178,8 +171,17 @@ void file_cache_deinit(struct file_cache *cache)
     secret_keys_wipe(&cache->keys);
 }
 
+static bool is_same_key(const struct seal_key *a, const struct seal_key *b)
+{
+    return memcmp(a->bytes, b->bytes, sizeof a->bytes) == 0;
+}
+
 void file_cache_begin(struct file_cache *cache, const struct secret_keys *keys)
 {
+    if (!is_same_key(&cache->keys.key, &keys->key) ||
+        cache->keys.has_other != keys->has_other ||
+        (keys->has_other && !is_same_key(&cache->keys.other, &keys->other)))
+        cache->hooks.key_version++;
     cache->keys = *keys;
     buffer_wipe(&cache->unsealed);
     for (size_t i = 0; i < cache->count;) {

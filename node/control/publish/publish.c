@@ -250,7 +250,7 @@ static void adopt(struct control *control, struct runtime_config *runtime)
     publish->failure[0] = '\0';
     log_event(LOG_DEBUG, "control", "publishing",
               LOG_U64("revision", runtime_config_revision(runtime)),
-              LOG_U64("routes", runtime_config_plan_count(runtime)),
+              LOG_U64("routes", runtime_config_route_count(runtime)),
               LOG_MESSAGE("publishing a configuration revision to the workers"));
     for (uint32_t i = 0; is_other && i < runtime_config_warning_count(runtime); i++)
         log_event(LOG_WARN, "control", "configuration",

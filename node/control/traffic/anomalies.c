@@ -320,6 +320,12 @@ static void discard_step(struct control *control)
         route_stats_take_client(control->side.route_stats, i, &report);
 }
 
+static bool check_plan(void *control, const struct plan *plan)
+{
+    check_route(control, plan, anomaly_state(control)->looked_ms);
+    return true;
+}
+
 static void anomalies_tick(struct control *control, uint64_t now_ms)
 {
     struct anomaly_state *state = anomaly_state(control);
@@ -342,9 +348,7 @@ static void anomalies_tick(struct control *control, uint64_t now_ms)
         discard_step(control);
         return;
     }
-    for (uint32_t i = 0; i < runtime_config_plan_count(runtime); i++)
-        if (runtime_config_plan_at(runtime, i)->route_stat != 0)
-            check_route(control, runtime_config_plan_at(runtime, i), now_ms);
+    runtime_config_each_watched_plan(runtime, check_plan, control);
     for (uint32_t i = 0; i < ROUTE_STAT_CLIENTS; i++)
         count_client(control, i);
     for (uint32_t i = 0; i < ROUTE_STAT_CLIENTS; i++)

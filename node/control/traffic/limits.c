@@ -100,15 +100,15 @@ static void add_row(struct survey *survey, const struct rate_limit_plan *limit,
         survey->rows[survey->count++] = row;
 }
 
-static void gather(struct survey *survey)
+static bool gather_plan(void *context, const struct plan *plan)
 {
-    for (uint32_t i = 0;
-         i < runtime_config_plan_count(survey->runtime) && !survey->is_truncated; i++) {
-        const struct plan *plan = runtime_config_plan_at(survey->runtime, i);
-        for (uint32_t k = 0; k < plan->policy->rate_limit_count; k++)
-            if (is_asked_for(survey, &plan->policy->rate_limits[k], plan->route))
-                add_row(survey, &plan->policy->rate_limits[k], plan->route);
-    }
+    struct survey *survey = context;
+    const struct plan_policy *policy = plan->policy;
+
+    for (uint32_t i = 0; i < policy->rate_limit_count; i++)
+        if (is_asked_for(survey, &policy->rate_limits[i], plan->route))
+            add_row(survey, &policy->rate_limits[i], plan->route);
+    return !survey->is_truncated;
 }
 
 static bool has_parts(const struct row *row)
@@ -380,7 +380,7 @@ static void limits_list(struct request *request)
         control->side.quotas != NULL) {
         survey->runtime = runtime_config_ref(publish_state(control)->current);
         survey->region = atomic_load(&control->side.quotas->region);
-        gather(survey);
+        runtime_config_each_plan(survey->runtime, gather_plan, survey);
     }
     if (survey->count == 0 && survey->policy.size > 0 &&
         (control->visible == NULL ||

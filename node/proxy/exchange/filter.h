@@ -142,7 +142,7 @@ struct filter {
     uint32_t state_offset;
 };
 
-/* Immutable, in the arena of the runtime config. Routes with equal chains share one. */
+/* Immutable. Routes with equal chains share one. */
 struct filter_chain {
     const struct filter_chain *next_shared;
     uint32_t state_size;

@@ -58,15 +58,11 @@ static bool is_banned_on_all_routes(const struct worker_listener *listener,
                                     const uint8_t *ip, bool is_ip6)
 {
     const struct runtime_config *runtime = listener->worker->worker_config->runtime;
-    const struct runtime_config_settings *settings = runtime_config_settings(runtime);
 
     if (!is_among(listener->worker->banned, runtime, ip, is_ip6) ||
         cidr_set_has(listener->config->trusted_proxies, ip, is_ip6))
         return false;
-    for (uint32_t i = 0; i < settings->allowed_count; i++)
-        if (cidr_set_has(settings->allowed[i], ip, is_ip6))
-            return false;
-    return true;
+    return !runtime_config_has_allowed(runtime, ip, is_ip6);
 }
 
 bool ban_rejects_accept(const struct worker_listener *listener, int fd)

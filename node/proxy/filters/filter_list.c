@@ -138,7 +138,8 @@ enum result filter_list_compile(struct filter_compile *compile,
     *ret_chain = has_config ? NULL : find_shared(compile->shared, filters, count);
     if (*ret_chain != NULL)
         return GW_OK;
-    struct filter_chain *chain = chain_new(compile->arena, filters, count);
+    struct filter_chain *chain =
+        chain_new(has_config ? compile->arena : compile->shared_arena, filters, count);
     if (chain == NULL)
         return error_set(err, GW_NO_MEMORY, "compile filters");
     if (!has_config) {

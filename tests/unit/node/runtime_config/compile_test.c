@@ -219,7 +219,7 @@ static void policies_are_those_of_route_and_listener(void **state)
     assert_int_equal(plan_of(w, "http", "b.example", "/api")->policy->timeout_ms, 0);
     assert_int_equal(plan_of(w, "inner", "b.example", "/api")->policy->timeout_ms, 1000);
     assert_ptr_not_equal(http, inner);
-    assert_null(runtime_config_plan_at(w->runtime, runtime_config_plan_count(w->runtime)));
+    assert_null(runtime_config_route_plan(w->runtime, SLICE("absent")));
 }
 
 static void services_carry_endpoints_slots_and_localities(void **state)

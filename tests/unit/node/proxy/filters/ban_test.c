@@ -161,7 +161,8 @@ static void failures_add_up_within_the_window(void **state)
     (void)state;
     struct runtime_config *runtime =
         gateway_compile(&gateway, yaml_of("after: 2, window: 1h"), 2);
-    const struct ban_plan *ban = runtime_config_plan_at(runtime, 0)->policy->bans;
+    const struct ban_plan *ban =
+        runtime_config_route_plan(runtime, SLICE("all"))->policy->bans;
     failure_table_add(&gateway_shared_counters->failures, ban, client, false,
                       100 * minute_ms);
     failure_table_add(&gateway_shared_counters->failures, ban, client, false,

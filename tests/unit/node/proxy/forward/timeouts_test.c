@@ -84,7 +84,8 @@ static void start(const char *limits, const char *route)
 static void shorten_defaults(struct runtime_config *runtime)
 {
     struct plan_policy *policy =
-        (struct plan_policy *)(uintptr_t)runtime_config_plan_at(runtime, 0)->policy;
+        (struct plan_policy *)(uintptr_t)runtime_config_route_plan(runtime, SLICE("all"))
+            ->policy;
 
     if (policy->progress.is_idle_default)
         policy->idle_ms = LIMIT_MS;
