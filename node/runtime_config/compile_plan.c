@@ -48,13 +48,18 @@ static enum result plan_services(struct compile *compile, const struct route_spe
         plan->weight_total += splits[i].weight;
         if (part->when == NULL)
             continue;
-        splits[i].when_header = arena_copy(arena, part->when->header);
-        splits[i].when_cookie = arena_copy(arena, part->when->cookie);
-        splits[i].when_exact = arena_copy(arena, part->when->exact);
-        splits[i].when_present =
-            !field_is_set(part->when, 3) && part->when->exact.size == 0;
+        struct split_condition *when = arena_alloc(arena, sizeof *when);
+        if (when == NULL)
+            return error_set(err, GW_NO_MEMORY, "compile split");
+        *when =
+            (struct split_condition){.header = part->when->header,
+                                     .cookie = part->when->cookie,
+                                     .exact = part->when->exact,
+                                     .is_present_enough = !field_is_set(part->when, 3) &&
+                                                          part->when->exact.size == 0};
+        splits[i].when = when;
     }
-    if (count == 1 && splits[0].when_header.size == 0 && splits[0].when_cookie.size == 0)
+    if (count == 1 && splits[0].when == NULL)
         plan->only = splits[0].service;
     plan->split_by = (uint8_t)spec->split_by;
     return GW_OK;
@@ -111,18 +116,22 @@ static enum result plan_rewrite(struct compile *compile, const struct rewrite_sp
                                 struct error *err)
 {
     struct arena *arena = compile_arena(compile);
+    struct plan_rewrite *rewrite = arena_zalloc(arena, sizeof *rewrite);
     enum result result;
 
+    if (rewrite == NULL)
+        return error_set(err, GW_NO_MEMORY, "compile rewrite");
+    plan->rewrite = rewrite;
     if (spec->host.size > 0 &&
-        (result = target_template(compile, spec->host, &plan->rewrite_host, err)) != GW_OK)
+        (result = target_template(compile, spec->host, &rewrite->host, err)) != GW_OK)
         return error_wrap(err, "host");
-    plan->rewrites_location = spec->location;
+    rewrite->rewrites_location = spec->location;
     if (spec->prefix.size > 0) {
-        plan->has_prefix_rewrite = route->path_type != ROUTE_PATH_REGEX;
-        plan->matched_prefix = route->path;
-        plan->rewrite_prefix = arena_copy(arena, spec->prefix);
-        if (plan->has_prefix_rewrite)
-            plan->stripped_prefix = stripped_prefix(route->path, spec->prefix);
+        rewrite->has_prefix = route->path_type != ROUTE_PATH_REGEX;
+        rewrite->matched_prefix = route->path;
+        rewrite->prefix = spec->prefix;
+        if (rewrite->has_prefix)
+            rewrite->stripped_prefix = stripped_prefix(route->path, spec->prefix);
         else
             compile_warn(
                 compile,
@@ -137,7 +146,7 @@ static enum result plan_rewrite(struct compile *compile, const struct rewrite_sp
         return error_wrap(err, "path");
     if (spec->regex.size > 0)
         result = compile_path_pattern(compile, spec->regex, &regex->pattern, err);
-    plan->rewrite_regex = regex;
+    rewrite->regex = regex;
     return result;
 }
 
@@ -359,7 +368,6 @@ enum result compile_plan(struct compile *compile, const struct resource *resourc
 
     ret_plan->route = route->name;
     ret_plan->serial = compile_plan_serial();
-    ret_plan->match_regex = route->pattern;
     if (!plan_pattern(compile_arena(compile), route, ret_plan))
         return error_set(err, GW_NO_MEMORY, "compile the path");
     ret_plan->bulkhead = compile_bulkhead(&spec->bulkhead);

@@ -268,9 +268,9 @@ static struct slice expand(const struct template *template,
     struct expansion expansion = {
         .template = template, .quoting = quoting, .vars = vars, .arena = arena};
 
-    if (template->uses_captures && vars->capture_count == 0 &&
-        vars->plan->match_regex != NULL &&
-        pattern_captures(vars->plan->match_regex, vars->query->path,
+    if (template->uses_captures && vars->capture_count == 0 && vars->plan->match != NULL &&
+        vars->plan->match->pattern != NULL &&
+        pattern_captures(vars->plan->match->pattern, vars->query->path,
                          match_state_budget(vars->query->state), expansion.captures,
                          &expansion.capture_count) == PATTERN_FAILED)
         return (struct slice){NULL, 0};
@@ -334,7 +334,7 @@ struct slice plan_redirect_location(const struct plan *plan,
 struct slice plan_rewrite_host(const struct plan *plan, const struct template_vars *vars,
                                struct arena *arena)
 {
-    struct slice host = template_expand(plan->rewrite_host, vars, arena);
+    struct slice host = template_expand(plan->rewrite->host, vars, arena);
     struct uri_host parts;
 
     return host.data != NULL && uri_host_split(host, &parts) ? host
@@ -346,13 +346,13 @@ static struct slice replace_prefix(const struct plan *plan, const struct route_q
                                    struct arena *arena)
 {
     const struct slice sent = route_query_sent_path(query);
-    const struct slice matched = uri_without_final_slash(plan->matched_prefix);
+    const struct slice matched = uri_without_final_slash(plan->rewrite->matched_prefix);
     const struct slice rest = slice_from(sent, sent.data == query->path.data
                                                    ? matched.size
                                                    : uri_path_offset(sent, matched.size));
-    struct slice put = plan->rewrite_prefix;
+    struct slice put = plan->rewrite->prefix;
 
-    if (rest.size <= plan->matched_prefix.size - matched.size)
+    if (rest.size <= plan->rewrite->matched_prefix.size - matched.size)
         return put;
     if (slice_ends_with(put, SLICE("/")))
         put.size--;
@@ -401,9 +401,9 @@ static struct slice rewrite_path(const struct plan *plan, struct template_vars *
                                  struct arena *arena)
 {
     const struct route_query *query = vars->query;
-    const struct path_regex *regex = plan->rewrite_regex;
+    const struct path_regex *regex = plan->rewrite == NULL ? NULL : plan->rewrite->regex;
 
-    if (plan->has_prefix_rewrite)
+    if (plan->rewrite != NULL && plan->rewrite->has_prefix)
         return replace_prefix(plan, query, arena);
     if (regex == NULL)
         return route_query_sent_path(query);
@@ -435,8 +435,8 @@ struct slice plan_rewrite_target(const struct plan *plan, struct template_vars *
         return slice_of(to.data, to.size + 1 + query.size);
     /* A rewritten path may bring a query: both are kept, each once. */
     char join = slice_find_byte(to, '?') == SIZE_MAX ? '?' : '&';
-    if (join == '&' && plan->rewrite_regex != NULL &&
-        places_query(plan->rewrite_regex->path))
+    if (join == '&' && plan->rewrite != NULL && plan->rewrite->regex != NULL &&
+        places_query(plan->rewrite->regex->path))
         return to;
     char *text = arena_alloc(arena, to.size + 1 + query.size);
     if (text == NULL)

@@ -237,10 +237,11 @@ static bool is_safe_to_strip(const struct check *check, struct slice path,
 {
     const struct plan *plan = check->plan;
 
-    if (!plan->has_prefix_rewrite || !slice_equal(plan->rewrite_prefix, SLICE("/")))
+    if (plan->rewrite == NULL || !plan->rewrite->has_prefix ||
+        !slice_equal(plan->rewrite->prefix, SLICE("/")))
         return true;
     const size_t size =
-        uri_path_offset(path, uri_without_final_slash(plan->matched_prefix).size);
+        uri_path_offset(path, uri_without_final_slash(plan->rewrite->matched_prefix).size);
     const struct slice rest = slice_from(path, size);
     if ((path_reading_steps(rest) & PATH_SKIP_AUTHORITY) == 0)
         return true;

@@ -25,6 +25,8 @@ static const struct {
 } known_fields[] = {
     {"match", TERM_IGNORED},
     {"priority", TERM_IGNORED},
+    {"service",
+     TERM_IGNORED}, /* route_terms_cover() compares it, so most Routes have no term */
     {"policies", TERM_IGNORED}, /* their fields are terms */
     {"overridesAuth", TERM_IGNORED},
     {"retry", TERM_IGNORED},
@@ -167,6 +169,8 @@ static bool collect_route(struct collector *collector, const struct route_spec *
     if (!collect_fields(collector, &policy_schema, &route->policy, SLICE("")) ||
         !collect_fields(collector, &route_schema, route, SLICE("")))
         return false;
+    if (collector->count == 0)
+        return true;
     struct term *items = arena_alloc(arena, collector->count * sizeof *items);
     for (size_t i = 0; items != NULL && i < collector->count; i++)
         items[i] = collector->items[i];
@@ -187,10 +191,7 @@ bool route_terms_compile(struct compile *compile, struct compiled_route *route)
 
 size_t route_terms_expected_bytes(const struct route_spec *spec)
 {
-    const size_t packing = 5; /* a map, a field number, a length and the NUL */
-
-    return arena_rounded((1 + spec->policies.count) * sizeof(struct term)) +
-           arena_rounded(spec->service.size + packing);
+    return spec->policies.count * arena_rounded(sizeof(struct term));
 }
 
 /* ---- comparing ---- */
@@ -221,7 +222,8 @@ static bool depends_on_route(const struct plan *plan)
     for (uint32_t i = 0; i < plan->policy->in_flight_count; i++)
         if (plan->policy->in_flight[i].who.key == KEY_ROUTE)
             return true;
-    return plan->policy->anomaly != NULL || names_route(plan->rewrite_host) ||
+    return plan->policy->anomaly != NULL ||
+           (plan->rewrite != NULL && names_route(plan->rewrite->host)) ||
            headers_name_route(plan->policy->request_headers,
                               plan->policy->request_header_count) ||
            headers_name_route(plan->policy->response_headers,
@@ -244,12 +246,19 @@ static size_t skip_terms(const struct route_terms *terms, size_t at,
     return at;
 }
 
+static struct slice service_of(const struct plan *plan)
+{
+    return compiled_route_of_match(plan->match)->base.resource->route->service;
+}
+
 bool route_terms_cover(const struct plan *chosen, const struct plan *other)
 {
     const struct route_terms *has = &compiled_route_of_match(chosen->match)->terms;
     const struct route_terms *needs = &compiled_route_of_match(other->match)->terms;
     size_t found = 0;
 
+    if (!slice_equal(service_of(chosen), service_of(other)))
+        return false;
     for (size_t i = 0; i < has->count; i++) {
         const struct term *term = &has->items[i];
         const size_t next = skip_terms(needs, found, term);

@@ -141,12 +141,17 @@ const struct target_endpoint *runtime_config_endpoint(const struct target_servic
 
 enum plan_action { PLAN_PROXY, PLAN_RESPOND, PLAN_REDIRECT };
 
+struct split_condition {
+    struct slice header, cookie; /* the name of one of them */
+    struct slice exact;
+    bool is_present_enough; /* `exact` is ignored */
+};
+
 struct plan_split {
     const struct service_handle *service;
     struct health_slot *health_state; /* see plan_route_health_state() */
     uint32_t weight;
-    struct slice when_header, when_cookie, when_exact; /* empty: by weight */
-    bool when_present; /* presence is enough, and when_exact is ignored */
+    const struct split_condition *when; /* NULL: only by weight */
 };
 
 struct filter_chain; /* node/proxy/exchange/filter.h */
@@ -169,6 +174,15 @@ struct plan_auth {
     const struct auth_plan *auth; /* NULL: no authentication */
     const struct authorize_plan *authorize;
     uint32_t authorize_count;
+};
+
+struct plan_rewrite {
+    const struct template *host; /* NULL: unchanged */
+    bool has_prefix;
+    bool rewrites_location;
+    struct slice matched_prefix, prefix;
+    struct slice stripped_prefix;   /* for X-Forwarded-Prefix; empty: none */
+    const struct path_regex *regex; /* regex + path template; NULL: none */
 };
 
 /* The effective policy of a plan. Plans with the same effective policy share one. */
@@ -204,43 +218,36 @@ struct plan {
     struct slice route; /* name */
     /* Identifies `route` in the workers' caches. Not 0, and never used for another name. */
     uint64_t serial;
-    const struct plan_policy
-        *policy;               /* NULL only in a fixed response of a filter or fallback */
-    struct slice path_pattern; /* for traces: "/api/..." */
+    /* NULL only in the fixed response of a filter or a fallback. */
+    const struct plan_policy *policy;
     const struct filter_chain *filters;
+    const struct router_route *match; /* NULL: the plan belongs to no Route */
     enum plan_action action;
+    uint8_t split_by;     /* enum split_by of the schema */
+    bool any_upgrade;     /* for relayed requests, which the first gateway has checked */
+    uint8_t body_quoting; /* enum body_quoting */
     const struct service_handle *only;     /* the single Service, if there is no split */
     struct health_slot *only_health_state; /* see plan_route_health_state() */
     const struct plan_split *splits;       /* one, with weight 1, for `service` */
     uint32_t split_count, weight_total;
-    uint8_t split_by;                /* enum split_by of the schema */
-    struct bulkhead_limits bulkhead; /* per node */
-    /* rewrite */
-    const struct template *rewrite_host;
-    bool has_prefix_rewrite;
-    bool rewrites_location;
-    struct slice matched_prefix, rewrite_prefix;
-    struct slice stripped_prefix;           /* for X-Forwarded-Prefix; empty: none */
-    const struct path_regex *rewrite_regex; /* regex + path template */
-    const struct pattern *match_regex;      /* of the path match, for ${capture.N} */
-    /* respond and redirect */
-    uint16_t status;
-    uint16_t https_port;  /* of a Listener's HTTPS redirect; 0: another kind of plan */
-    uint8_t body_quoting; /* enum body_quoting */
-    struct slice body;
-    const struct template *body_template; /* instead of `body`; NULL: it has no variables */
-    const struct template *redirect_location;
-    const struct header_change *respond_headers;
-    uint32_t respond_header_count;
+    struct bulkhead_limits bulkhead;            /* per node */
+    const struct plan_rewrite *rewrite;         /* NULL: none */
     const struct plan_maintenance *maintenance; /* NULL: not in maintenance */
     const struct plan_fallback *fallback;       /* NULL: none */
     const struct service_handle *mirror;        /* NULL: none */
     uint32_t mirror_share;                      /* of requests, in 1/10,000 */
     uint32_t upgrade_count;
-    const struct slice *upgrades;     /* tokens that may become a tunnel */
-    uint64_t route_stat;              /* its key for anomaly detection; 0: not monitored */
-    const struct router_route *match; /* NULL: the plan belongs to no Route */
-    bool any_upgrade; /* for relayed requests, which the first gateway has checked */
+    const struct slice *upgrades; /* tokens that may become a tunnel */
+    uint64_t route_stat;          /* its key for anomaly detection; 0: not monitored */
+    struct slice path_pattern;    /* for traces: "/api/..." */
+    /* respond and redirect */
+    uint16_t status;
+    uint16_t https_port; /* of a Listener's HTTPS redirect; 0: another kind of plan */
+    uint32_t respond_header_count;
+    const struct header_change *respond_headers;
+    struct slice body;
+    const struct template *body_template; /* instead of `body`; NULL: it has no variables */
+    const struct template *redirect_location;
 };
 
 struct health_slot *plan_find_route_health_state(const struct plan *plan,

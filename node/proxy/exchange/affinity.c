@@ -43,18 +43,18 @@ static bool condition_matches(const struct plan_split *split,
 {
     struct slice value;
 
-    if (query == NULL)
+    if (query == NULL || split->when == NULL)
         return false;
-    if (split->when_header.size > 0) {
-        const struct http_header *header = route_query_header(query, split->when_header);
+    if (split->when->header.size > 0) {
+        const struct http_header *header = route_query_header(query, split->when->header);
         if (header == NULL)
             return false;
         value = header->value;
-    } else if (split->when_cookie.size == 0 ||
-               !cookie_find(query->message, split->when_cookie, &value)) {
+    } else if (split->when->cookie.size == 0 ||
+               !cookie_find(query->message, split->when->cookie, &value)) {
         return false;
     }
-    return split->when_present || slice_equal(value, split->when_exact);
+    return split->when->is_present_enough || slice_equal(value, split->when->exact);
 }
 
 /* Returns a position below the plan's total weight. A client that is not a Consumer is

@@ -184,9 +184,9 @@ static void calls_find_their_plans(void **state)
     assert_int_equal(plan->split_count, 2);
     assert_int_equal(plan->weight_total, 100);
     assert_text(plan->splits[0].service->name, "hello");
-    assert_text(plan->splits[1].when_header, "x-canary");
-    assert_text(plan->splits[1].when_exact, "1");
-    assert_false(plan->splits[1].when_present);
+    assert_text(plan->splits[1].when->header, "x-canary");
+    assert_text(plan->splits[1].when->exact, "1");
+    assert_false(plan->splits[1].when->is_present_enough);
     assert_text(plan_of(w, "http", "demo.example", "/hello/loud/x")->route, "loud");
     assert_text(plan_of(w, "http", "b.example", "/api/x")->route, "api");
     assert_text(plan_of(w, "http", "a.example", "/api/x")->route, "api");
@@ -555,7 +555,7 @@ static void targets_are_rewritten(void **state)
     assert_text(rewritten(plan, SLICE("/api"), SLICE("q"), &vars, arena), "/v2?q");
     assert_text(rewritten(plan, SLICE("/api/"), SLICE(""), &vars, arena), "/v2/?");
     message_add(&w->message, SLICE("x-tenant"), SLICE("acme"));
-    assert_text(template_expand(plan->rewrite_host, &vars, arena), "acme.inner");
+    assert_text(template_expand(plan->rewrite->host, &vars, arena), "acme.inner");
 
     plan = plan_of(w, "http", "x", "/user/ann/12");
     vars.plan = plan;

@@ -160,7 +160,8 @@ static void dump_plan(struct buffer *out, const struct runtime_config *runtime,
     TEXT(plan->route);
     TEXT(plan->path_pattern);
     TEXT(plan->body);
-    TEXT(plan->rewrite_prefix);
+    if (plan->rewrite != NULL)
+        dump_template(out, plan->rewrite->host);
     NUMBER(plan->action);
     NUMBER(plan->status);
     NUMBER(plan->https_port);

@@ -141,7 +141,8 @@ static const char *const route_parts[] = {
     "match: {path: {regex: '^/p#/[a-z]+$'}}|match: {path: {prefix: '/p#/a%3Ab'}}|"
     "match: {listeners: [l#], path: {prefix: /p#}}|match: {listeners: [l#, l#]}|"
     "match: {hosts: [h#.test.], headers: [{name: x-tenant, exact: t#}]}",
-    "service: s#|service: s#, mirror: {service: s#}|service: s#, fallback: {service: s#}|"
+    "service: s#|service: s#, rewrite: {host: h#.test}|service: s#, mirror: {service: "
+    "s#}|service: s#, fallback: {service: s#}|"
     "split: [{service: s0, weight: 1#}, {service: s1, weight: 5}]|"
     "service: s#, fallback: {respond: {status: 503, body: {nodeFile: /srv/f#}}}|"
     "respond: {status: 200, body: {nodeFile: /srv/f#}}|respond: {status: 20#}|"
