@@ -24,7 +24,7 @@ static char route_of(const char *a, const char *b, const struct tie *tie)
         .host = slice_from_string(tie->host),
         .path = slice_from_string(tie->path)};
     uint32_t allowed;
-    const struct plan *plan = router_find(runtime->router, &query, &allowed);
+    const struct plan *plan = router_find(runtime->routes.router, &query, &allowed);
 
     assert_non_null(plan);
     const char name = plan->route.data[0];
