@@ -16,6 +16,7 @@
 #include "net/stream/stream.h"
 #include "net/tls/tls_upstream.h"
 #include "node/health/grpc_health.h"
+#include "node/health/tcp_check.h"
 #include "node/runtime_config/endpoint_name.h"
 
 #include <errno.h>
@@ -46,6 +47,7 @@ struct check {
     char target[ADDRESS_HOST_SIZE + 8];           /* "host:port" or "unix:/PATH" */
     char authority[ENDPOINT_NAME_AUTHORITY_SIZE]; /* the configured name, and the port */
     struct stream *stream;
+    int fd; /* instead of the stream, see tcp_check.h; -1: none */
     struct http_exchange exchange;
     enum symptom *symptom; /* borrowed; NULL: it is recorded for the endpoint */
     bool has_connected, has_tried_h2c, resets;
@@ -72,6 +74,7 @@ void check_cancel(struct check *check)
         return;
     loop_stop_timer(check->loop, &check->timer);
     close_stream(check);
+    tcp_check_close(check->fd, check->resets);
     http_exchange_deinit(&check->exchange);
     runtime_config_unref(check->runtime);
     free(check);
@@ -157,7 +160,13 @@ static void note_pause(struct check *check)
     const uint64_t now_ms = time_monotonic_ms();
 
     if (now_ms > check->tick_ms + LATE_MS) {
-        check->paused_ms += now_ms - check->tick_ms;
+        const uint64_t pause_ms = now_ms - check->tick_ms;
+        /* The kernel connects a polled socket however busy this thread is. Only one long
+         * pause, which may be that of the whole machine, casts doubt on its timeout. */
+        if (check->fd < 0)
+            check->paused_ms += pause_ms;
+        else if (pause_ms > check->paused_ms)
+            check->paused_ms = pause_ms;
         check->tick_ms = now_ms;
     }
 }
@@ -249,9 +258,22 @@ static bool start_tick(struct check *check)
 
     if (now_ms >= end_ms)
         return false;
-    check->tick_ms = now_ms + TICK_MS < end_ms ? now_ms + TICK_MS : end_ms;
+    /* A polled socket is looked at after 1, 3, 7, 15 ms and so on. */
+    const uint64_t age_ms = now_ms - check->begun_ms;
+    const uint64_t step_ms = check->fd >= 0 && age_ms < TICK_MS ? age_ms + 1 : TICK_MS;
+    check->tick_ms = now_ms + step_ms < end_ms ? now_ms + step_ms : end_ms;
     loop_start_timer(check->loop, &check->timer, check->tick_ms - now_ms);
     return true;
+}
+
+/* GW_NO_MEMORY makes the check void: the failure is this node's. */
+static void set_connect_error(struct error *err, int error)
+{
+    const bool is_local = error == EMFILE || error == ENFILE || error == EADDRNOTAVAIL ||
+                          error == EADDRINUSE || error == ENOBUFS || error == ENOMEM;
+
+    error_set(err, is_local ? GW_NO_MEMORY : GW_UNREACHABLE, "connect: %s",
+              uv_strerror(-error));
 }
 
 static void on_tick(struct wheel_timer *timer, uint64_t now_ms)
@@ -261,12 +283,20 @@ static void on_tick(struct wheel_timer *timer, uint64_t now_ms)
 
     (void)now_ms;
     note_pause(check);
+    const int error = check->fd >= 0 ? tcp_check_poll(check->fd) : EINPROGRESS;
+    if (error != EINPROGRESS) {
+        if (error != 0)
+            set_connect_error(&err, error);
+        report(check, err);
+        return;
+    }
     if (err.code == GW_OK && start_tick(check))
         return;
     if (err.code == GW_OK)
         error_set(&err, GW_TIMEOUT, "timed out %s",
-                  stream_is_open(check->stream) ? "waiting for the response"
-                                                : "while connecting");
+                  check->stream != NULL && stream_is_open(check->stream)
+                      ? "waiting for the response"
+                      : "while connecting");
     if (is_header_optional(check))
         remember_header(check, !check->omits_header);
     report(check, evaluate(check, &err));
@@ -442,6 +472,35 @@ static bool has_free_descriptor(void)
     return true;
 }
 
+/* This and the next return false if the process has no descriptor for the check. Other
+ * failures are left in `early_failure`. */
+static bool open_socket(struct check *check, const struct address *address)
+{
+    const int fd = tcp_check_open(address);
+
+    if (fd >= 0)
+        check->fd = fd;
+    else
+        set_connect_error(&check->early_failure, -fd);
+    return fd != -EMFILE && fd != -ENFILE;
+}
+
+static bool open_stream(struct check *check, uint16_t port)
+{
+    struct error err;
+
+    if (!has_free_descriptor())
+        return false;
+    address_join(check->endpoint->host, port, check->target, sizeof check->target);
+    endpoint_name_authority(check->endpoint, port, check->authority);
+    check->omits_header =
+        is_header_optional(check) &&
+        plain_targets[target_hash(check) % PLAIN_TARGETS] == target_hash(check);
+    if (connect_to_endpoint(check, &err) != GW_OK)
+        check->early_failure = err;
+    return true;
+}
+
 void check_limit_connect(struct check *check, uint32_t connect_ms)
 {
     check->connect_ms = connect_ms;
@@ -463,12 +522,13 @@ struct check *check_start(struct loop *loop, struct runtime_config *runtime,
                           void *owner)
 {
     const struct target_health_settings *watch = service->watch;
-    struct check *check = has_free_descriptor() ? calloc(1, sizeof *check) : NULL;
-    struct error err;
+    struct check *check = calloc(1, sizeof *check);
+    struct address address;
 
     if (check == NULL)
         return NULL;
     check->loop = loop;
+    check->fd = -1;
     check->runtime = runtime_config_ref(runtime);
     check->service = service;
     check->endpoint = endpoint;
@@ -476,18 +536,17 @@ struct check *check_start(struct loop *loop, struct runtime_config *runtime,
     check->owner = owner;
     check->timer.fire = on_tick;
     const uint16_t port = watch->port != 0 ? watch->port : endpoint->port;
-    address_join(endpoint->host, port, check->target, sizeof check->target);
-    endpoint_name_authority(endpoint, port, check->authority);
-    check->omits_header =
-        is_header_optional(check) &&
-        plain_targets[target_hash(check) % PLAIN_TARGETS] == target_hash(check);
+    const bool is_polled = only_connects(watch) && !is_hole(check) &&
+                           endpoint->host.size > 0 &&
+                           endpoint->host.size < ADDRESS_HOST_SIZE &&
+                           address_from_ip(endpoint->host, port, &address);
     check->begun_ms = check->tick_ms = time_monotonic_ms();
-    if (!start_tick(check))
-        loop_start_timer(loop, &check->timer, 0);
-    if (connect_to_endpoint(check, &err) != GW_OK) {
-        check->early_failure = err;
-        loop_start_timer(loop, &check->timer, 0);
+    if (!(is_polled ? open_socket(check, &address) : open_stream(check, port))) {
+        check_cancel(check);
+        return NULL;
     }
+    if (check->early_failure.code != GW_OK || !start_tick(check))
+        loop_start_timer(loop, &check->timer, 0);
     return check;
 }
 

@@ -11,7 +11,7 @@
  *   observer_io.c   the health state and probes
  *   scheduler.c     periodic health checks
  *   check_queue.c   the pace of those that are due
- *   check.c         one health check; grpc_health.c has the gRPC messages
+ *   check.c         one health check, with grpc_health.c and tcp_check.c
  *   report.c        votes to the leader
  *   leader.c        the arbiter's proposals
  *   quotas.c        owners of strict rate limits

@@ -297,6 +297,72 @@ static void a_cancelled_check_says_nothing(void **state)
     server_close(&server);
 }
 
+/* Returns what the server reads from the connection of a finished check: 0 or an errno
+ * value. */
+static int end_of_check(const char *host, bool resets)
+{
+    struct verdict verdict = {.is_told = false};
+    struct sockaddr_in address = {.sin_family = AF_INET,
+                                  .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+    socklen_t length = sizeof address;
+    const int listening = socket(AF_INET, SOCK_STREAM, 0);
+    struct error err;
+    struct loop loop;
+    uv_loop_t uv;
+    char byte;
+
+    assert_int_equal(bind(listening, (struct sockaddr *)&address, sizeof address), 0);
+    assert_int_equal(listen(listening, 1), 0);
+    getsockname(listening, (struct sockaddr *)&address, &length);
+    watch.type = HEALTH_TCP;
+    endpoint.host = slice_from_string(host);
+    endpoint.port = ntohs(address.sin_port);
+    uv_loop_init(&uv);
+    assert_int_equal(loop_open(&loop, &uv, &err), GW_OK);
+    struct check *begun = check_start(&loop, NULL, &service, &endpoint, on_done, &verdict);
+    if (resets)
+        check_close_with_reset(begun);
+    cast_until(&uv, verdict.is_told);
+    assert_true(verdict.is_well);
+    loop_close(&loop, NULL, NULL);
+    uv_run(&uv, UV_RUN_DEFAULT);
+    assert_int_equal(uv_loop_close(&uv), 0);
+    const int fd = accept(listening, NULL, NULL);
+    const int error = read(fd, &byte, 1) == 0 ? 0 : errno;
+    close(fd);
+    close(listening);
+    return error;
+}
+
+static void a_check_resets_its_connection_only_on_request(void **state)
+{
+    (void)state;
+    assert_int_equal(end_of_check("127.0.0.1", false), 0);
+    assert_int_equal(end_of_check("127.0.0.1", true), ECONNRESET);
+    assert_int_equal(end_of_check("localhost", false), 0);
+    assert_int_equal(end_of_check("localhost", true), ECONNRESET);
+}
+
+static void a_tcp_check_times_out_if_the_syn_is_dropped(void **state)
+{
+    struct sockaddr_in address = {.sin_family = AF_INET,
+                                  .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+    socklen_t length = sizeof address;
+    const int listening = socket(AF_INET, SOCK_STREAM, 0),
+              queued = socket(AF_INET, SOCK_STREAM, 0);
+    (void)state;
+
+    assert_int_equal(bind(listening, (struct sockaddr *)&address, sizeof address), 0);
+    assert_int_equal(listen(listening, 0), 0); /* one connection fills its queue */
+    getsockname(listening, (struct sockaddr *)&address, &length);
+    assert_int_equal(connect(queued, (struct sockaddr *)&address, sizeof address), 0);
+    watch.timeout_ms = 50;
+    assert_string_equal(check(HEALTH_TCP, ntohs(address.sin_port)).why,
+                        "timed out while connecting");
+    close(queued);
+    close(listening);
+}
+
 static void without_a_descriptor_nothing_is_said(void **state)
 {
     struct verdict verdict = {.is_told = false};
@@ -417,6 +483,8 @@ int main(void)
         TEST(a_timeout_during_a_pause_is_no_evidence),
         TEST(only_the_port_of_requests_makes_an_endpoint_unreachable),
         TEST(a_cancelled_check_says_nothing),
+        TEST(a_check_resets_its_connection_only_on_request),
+        TEST(a_tcp_check_times_out_if_the_syn_is_dropped),
         TEST(without_a_descriptor_nothing_is_said),
         TEST(an_endpoint_that_wants_to_know_who_requests_hears_it),
         TEST(a_separate_port_may_reject_or_require_the_proxy_header),
