@@ -6,6 +6,7 @@
 #include "base/time.h"
 #include "model/formats/units.h"
 #include "model/kinds/kind_cluster.h"
+#include "net/tls/tls_credential.h"
 #include "node/cpus.h"
 #include "node/keys.h"
 #include "node/node.h"
@@ -149,6 +150,7 @@ enum result node_settings_load(struct node *node, struct error *err)
     node->path_denylist[2] = node->backup_dir;
     node->path_denylist[3] = node->admin_socket;
     path_denylist_set(node->path_denylist);
+    tls_credential_limit_cache((size_t)document->tls.cached_certificates);
     if (field_is_set(&document->node_files, SETTINGS_NODE_FILES_DIRECTORIES))
         node_file_limit(document->node_files.directories.items,
                         document->node_files.directories.count);

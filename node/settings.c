@@ -162,6 +162,15 @@ static const struct field node_files_fields[] = {
 SCHEMA(node_files_schema, struct settings_node_files, "nodeFiles",
        .fields = node_files_fields);
 
+static const struct field tls_fields[] = {
+    NUMBER(1, struct settings_tls, cached_certificates, "cachedCertificates",
+           .initial = "10000", .min = 1, .max = 1000000,
+           .help = "How many certificates stay loaded. A handshake for another one waits "
+                   "while it is loaded."),
+    END,
+};
+SCHEMA(tls_schema, struct settings_tls, "tls", .fields = tls_fields);
+
 static const char *const levels[] = {"info", "debug", "warn", "error", NULL};
 static const char *const formats[] = {"json", "text", NULL};
 static const struct field log_fields[] = {
@@ -221,6 +230,8 @@ static const struct field document_fields[] = {
         .help =
             "How workers read and write sockets. auto uses io_uring where it is available, "
             "and epoll elsewhere. With io_uring, the node does not start without it."),
+    STRUCT(18, struct settings_document, tls, "tls", tls_schema,
+           .help = "TLS on the node's Listeners."),
     END,
 };
 PUBLIC_SCHEMA(settings_schema, struct settings_document, "gwd.yaml",

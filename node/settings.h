@@ -68,6 +68,10 @@ struct settings_node_files {
     ARRAY(struct slice) directories; /* not set: any */
 };
 #define SETTINGS_NODE_FILES_DIRECTORIES 1 /* the field's number */
+struct settings_tls {
+    uint64_t set;
+    int64_t cached_certificates;
+};
 struct settings_log {
     uint64_t set;
     int level, format; /* indexes into the schema's lists; see settings_log_level */
@@ -92,6 +96,7 @@ struct settings_document {
     struct settings_backup backup;
     struct settings_log log;
     struct settings_node_files node_files;
+    struct settings_tls tls;
 };
 
 /* Describes struct settings_document. */

@@ -301,6 +301,24 @@ const struct time_zone *time_zone_parse(struct arena *arena, struct slice bytes)
     return parse_footer(slice_from(bytes, block.size), zone) ? zone : NULL;
 }
 
+static bool rule_equal(const struct yearly_rule *a, const struct yearly_rule *b)
+{
+    return a->form == b->form && a->month == b->month && a->week == b->week &&
+           a->day == b->day && a->time_s == b->time_s;
+}
+
+bool time_zone_equal(const struct time_zone *a, const struct time_zone *b)
+{
+    if (a == NULL || b == NULL)
+        return a == b;
+    return a->count == b->count &&
+           memcmp(a->changes, b->changes, a->count * sizeof *a->changes) == 0 &&
+           memcmp(a->offsets_s, b->offsets_s, a->count * sizeof *a->offsets_s) == 0 &&
+           a->first_offset_s == b->first_offset_s && a->standard_s == b->standard_s &&
+           a->daylight_s == b->daylight_s && a->has_daylight == b->has_daylight &&
+           rule_equal(&a->begin, &b->begin) && rule_equal(&a->end, &b->end);
+}
+
 /* Each part begins with a capital letter. That leaves out "..", "localtime", "posixrules"
  * and "right/", which are not zones or differ between machines. */
 bool time_zone_name_is_valid(struct slice name)

@@ -20,6 +20,7 @@ enum result time_zone_load(struct arena *arena, struct slice name,
 /* From the bytes of a TZif file (RFC 8536), version 2 or later. NULL: they are malformed,
  * or out of memory. */
 const struct time_zone *time_zone_parse(struct arena *arena, struct slice bytes);
+bool time_zone_equal(const struct time_zone *a, const struct time_zone *b);
 
 /* The first moment after `wall_ms` that belongs to the next local day, or month. */
 uint64_t time_zone_day_end_ms(const struct time_zone *zone, uint64_t wall_ms);

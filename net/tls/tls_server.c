@@ -1,19 +1,15 @@
-/* Every session starts with the listener's first context, which supplies the tickets,
- * protocols and settings. SNI then switches the session to the context for that name. Each
- * context holds one certificate per key type, and OpenSSL selects among them by the
- * client's signature algorithms.
+/* A listener has one OpenSSL context, which holds its settings and no certificate. The
+ * ClientHello callback looks the server name up and gives the session one certificate per
+ * key type. OpenSSL selects among them by the client's signature algorithms. The
+ * certificate callback would not do: OpenSSL skips it for a resumed session, whose requests
+ * are also checked against the certificate's names.
  *
- * The struct is freed with the first context, through OpenSSL's reference count. A
- * handshake in progress thus keeps everything that its callbacks use, without a second
- * count per session. */
+ * The settings are freed with the context, through OpenSSL's reference count. */
 #include "net/tls/tls_server.h"
 
-#include "base/arena.h"
-#include "base/table.h"
 #include "net/tls/tls_peer_verify.h"
 #include "net/tls/tls_recheck.h"
 #include "net/tls/tls_trust.h"
-#include "pki/certificate.h"
 #include "pki/key.h"
 
 #include <openssl/err.h>
@@ -25,7 +21,6 @@
 #include <pthread.h>
 #include <stdlib.h>
 
-#define SET_MAX              4 /* certificates per name: one per key type */
 #define TICKET_LIFE_S        (12 * 3600)
 #define CLIENT_CA_LIST_BYTES 16000 /* fits one TLS record */
 
@@ -35,111 +30,158 @@
     CIPHERS_MODERN ":ECDHE-ECDSA-AES128-SHA256:ECDHE-RSA-AES128-SHA256" \
                    ":ECDHE-ECDSA-AES256-SHA384:ECDHE-RSA-AES256-SHA384"
 
-struct staple {
-    X509 *leaf; /* borrowed from the context that holds it */
-    struct slice der;
-};
-
-struct known {
-    struct slice name;
-    uint64_t until_ms;        /* of the leaf */
-    struct validity validity; /* of the chain */
-};
-
-struct set {
-    size_t members[SET_MAX]; /* indices in the configuration */
-    size_t count;
-    SSL_CTX *ssl; /* owned, except in the first set */
-};
-
-struct tls_server {
-    SSL_CTX *ssl; /* of the first set; its reference count covers this struct */
-    struct arena arena;
-    struct set *sets;
-    size_t set_count, set_capacity;
-    struct table exact;     /* host to set */
-    struct table wildcards; /* ".suffix" to set */
+struct settings {
     struct validity client_ca_validity;
     enum tls_server_client client;
     uint64_t trust_id;
-    struct staple *staples;
-    size_t staple_count;
-    struct known *known; /* the certificates, in the configuration's order */
-    size_t known_count;
     bool rejects_unknown;
     unsigned char protocols[64]; /* in ALPN wire format */
     unsigned protocols_size;
     struct tls_tickets tickets;
 };
 
-static int server_index = -1; /* on every context: its tls_server */
-static int owner_index = -1;  /* on the first one: frees it */
-static pthread_once_t server_once = PTHREAD_ONCE_INIT;
+struct tls_server {
+    atomic_uint references;
+    SSL_CTX *ssl;
+    const struct settings *settings; /* owned by `ssl` */
+    struct tls_sni_index index;
+    struct tls_key_pair *fallback_pairs[TLS_SNI_CHOICE_MAX]; /* always loaded */
+};
 
-static void server_deinit(struct tls_server *server)
+/* The state of a session until its handshake is complete. */
+struct handshake {
+    struct tls_server *server;                      /* a reference */
+    const struct tls_sni_choice *choice;            /* NULL before the ClientHello */
+    struct tls_key_pair *pairs[TLS_SNI_CHOICE_MAX]; /* of the choice; NULL: not loaded */
+    bool is_installed;                              /* the session has the pairs */
+    bool has_failed_load;
+};
+
+static int settings_index = -1;  /* on a context */
+static int handshake_index = -1; /* on a session */
+static pthread_once_t index_once = PTHREAD_ONCE_INIT;
+
+static void release_pairs(struct tls_key_pair **pairs)
 {
-    for (size_t i = 1; i < server->set_count; i++)
-        SSL_CTX_free(server->sets[i].ssl);
-    for (size_t i = 0; i < server->tickets.count; i++)
-        seal_key_wipe(&server->tickets.secrets[i]);
-    table_deinit(&server->exact);
-    table_deinit(&server->wildcards);
-    arena_deinit(&server->arena);
-    free(server);
+    for (size_t i = 0; i < TLS_SNI_CHOICE_MAX; i++) {
+        tls_key_pair_unref(pairs[i]);
+        pairs[i] = NULL;
+    }
 }
 
-/* The last session or reference of the first context is gone. */
+static void handshake_free(struct handshake *handshake)
+{
+    if (handshake == NULL)
+        return;
+    release_pairs(handshake->pairs);
+    tls_server_unref(handshake->server);
+    OPENSSL_free(handshake);
+}
+
 static void on_free(void *parent, void *value, CRYPTO_EX_DATA *data, int index,
-                    long argument, void *pointer)
+                    long is_session, void *pointer)
 {
-    (void)parent, (void)data, (void)index, (void)argument, (void)pointer;
-    if (value != NULL)
-        server_deinit(value);
+    (void)parent, (void)data, (void)index, (void)pointer;
+    if (is_session)
+        handshake_free(value);
+    else
+        OPENSSL_clear_free(value, sizeof(struct settings));
 }
 
-static void make_index(void)
+static void make_indexes(void)
 {
-    server_index = SSL_CTX_get_ex_new_index(0, NULL, NULL, NULL, NULL);
-    owner_index = SSL_CTX_get_ex_new_index(0, NULL, NULL, NULL, on_free);
+    settings_index = SSL_CTX_get_ex_new_index(false, NULL, NULL, NULL, on_free);
+    handshake_index = SSL_get_ex_new_index(true, NULL, NULL, NULL, on_free);
+}
+
+static const struct settings *settings_of(const SSL *session)
+{
+    return SSL_CTX_get_ex_data(SSL_get_SSL_CTX(session), settings_index);
+}
+
+static struct handshake *handshake_of(const SSL *session)
+{
+    return SSL_get_ex_data(session, handshake_index);
 }
 
 /* --- inside the handshake ------------------------------------------------- */
 
-static const struct set *find_set(const struct tls_server *server, struct slice host)
+/* RFC 6066 §3. OpenSSL validates the extension after the ClientHello callback. */
+static struct slice requested_name(SSL *ssl)
 {
-    char lower[256];
+    const size_t header_size = 5; /* the list's length, the name's type and its length */
+    const unsigned char *data;
+    size_t size;
 
-    if (host.size > 0 && host.data[host.size - 1] == '.')
-        host.size--;
-    if (host.size >= sizeof lower)
-        return NULL;
-    for (size_t i = 0; i < host.size; i++)
-        lower[i] = host.data[i] >= 'A' && host.data[i] <= 'Z' ? (char)(host.data[i] | 0x20)
-                                                              : host.data[i];
-    host = slice_of(lower, host.size);
-    const struct set *set = table_get(&server->exact, host);
-    size_t dot = slice_find_byte(host, '.');
-    if (set == NULL && dot != SIZE_MAX && dot > 0)
-        set = table_get(&server->wildcards, slice_from(host, dot));
-    return set;
+    if (SSL_client_hello_get0_ext(ssl, TLSEXT_TYPE_server_name, &data, &size) != 1 ||
+        size <= header_size)
+        return SLICE("");
+    return slice_of(data + header_size, size - header_size);
+}
+
+/* Returns whether the handshake has all the key pairs of its choice. */
+static bool collect_pairs(struct handshake *handshake)
+{
+    const struct tls_server *server = handshake->server;
+    const struct tls_sni_choice *choice = handshake->choice;
+    bool has_all = true;
+
+    for (size_t i = 0; i < choice->count; i++) {
+        if (handshake->pairs[i] == NULL)
+            handshake->pairs[i] = choice->members[i] == server->index.fallback.members[i]
+                                      ? tls_key_pair_ref(server->fallback_pairs[i])
+                                      : tls_credential_cached(choice->members[i]);
+        has_all &= handshake->pairs[i] != NULL;
+    }
+    return has_all;
+}
+
+/* Runs again after a pause, and for the ClientHello that follows a HelloRetryRequest. */
+static int on_client_hello(SSL *ssl, int *alert, void *argument)
+{
+    struct handshake *handshake = handshake_of(ssl);
+
+    (void)argument;
+    *alert = SSL_AD_INTERNAL_ERROR;
+    if (handshake == NULL || handshake->has_failed_load)
+        return SSL_CLIENT_HELLO_ERROR;
+    const struct tls_sni_index *index = &handshake->server->index;
+    const struct tls_sni_choice *choice = tls_sni_index_find(index, requested_name(ssl));
+    if (choice == NULL)
+        choice = &index->fallback;
+    if (choice != handshake->choice) {
+        if (handshake->is_installed)
+            SSL_certs_clear(ssl);
+        release_pairs(handshake->pairs);
+        handshake->choice = choice;
+        handshake->is_installed = false;
+    }
+    if (!collect_pairs(handshake))
+        return SSL_CLIENT_HELLO_RETRY;
+    for (size_t i = 0; !handshake->is_installed && i < choice->count; i++) {
+        const struct tls_key_pair *pair = handshake->pairs[i];
+        if (SSL_use_cert_and_key(ssl, pair->chain.items[0], pair->key, pair->issuers, 1) !=
+            1)
+            return SSL_CLIENT_HELLO_ERROR;
+    }
+    handshake->is_installed = true;
+    return SSL_CLIENT_HELLO_SUCCESS;
 }
 
 static int on_name(SSL *ssl, int *alert, void *argument)
 {
-    const struct tls_server *server = argument;
+    const struct tls_server *server = handshake_of(ssl)->server;
     const char *name = SSL_get_servername(ssl, TLSEXT_NAMETYPE_host_name);
 
+    (void)argument;
     if (name == NULL)
         return SSL_TLSEXT_ERR_NOACK; /* a missing name is not unknown: RFC 6066 §3 */
-    const struct set *set = find_set(server, slice_from_string(name));
-    if (set == NULL && server->rejects_unknown) {
-        *alert = SSL_AD_UNRECOGNIZED_NAME;
-        return SSL_TLSEXT_ERR_ALERT_FATAL;
-    }
-    if (set == NULL)
+    if (tls_sni_index_find(&server->index, slice_from_string(name)) != NULL)
+        return SSL_TLSEXT_ERR_OK;
+    if (!server->settings->rejects_unknown)
         return SSL_TLSEXT_ERR_NOACK;
-    return SSL_set_SSL_CTX(ssl, set->ssl) != NULL ? SSL_TLSEXT_ERR_OK
-                                                  : SSL_TLSEXT_ERR_ALERT_FATAL;
+    *alert = SSL_AD_UNRECOGNIZED_NAME;
+    return SSL_TLSEXT_ERR_ALERT_FATAL;
 }
 
 /* Uses the listener's order of preference, and rejects a client that offers none of its
@@ -147,11 +189,11 @@ static int on_name(SSL *ssl, int *alert, void *argument)
 static int on_alpn(SSL *ssl, const unsigned char **out, unsigned char *out_size,
                    const unsigned char *offered, unsigned offered_size, void *argument)
 {
-    const struct tls_server *server = argument;
+    const struct settings *settings = argument;
 
     (void)ssl;
-    for (unsigned i = 0; i < server->protocols_size; i += 1u + server->protocols[i]) {
-        struct slice own = slice_of(server->protocols + i + 1, server->protocols[i]);
+    for (unsigned i = 0; i < settings->protocols_size; i += 1u + settings->protocols[i]) {
+        struct slice own = slice_of(settings->protocols + i + 1, settings->protocols[i]);
         for (unsigned j = 0; j < offered_size; j += 1u + offered[j]) {
             if (j + 1 + offered[j] > offered_size)
                 break;
@@ -167,17 +209,18 @@ static int on_alpn(SSL *ssl, const unsigned char **out, unsigned char *out_size,
 
 static int on_status(SSL *ssl, void *argument)
 {
-    const struct tls_server *server = argument;
+    const struct handshake *handshake = handshake_of(ssl);
     X509 *leaf = SSL_get_certificate(ssl);
 
-    for (size_t i = 0; i < server->staple_count; i++) {
-        const struct staple *staple = &server->staples[i];
-        if (staple->leaf != leaf)
+    (void)argument;
+    for (size_t i = 0; i < handshake->choice->count; i++) {
+        const struct slice staple = handshake->choice->members[i]->ocsp;
+        if (handshake->pairs[i]->chain.items[0] != leaf || staple.size == 0)
             continue;
-        unsigned char *copy = OPENSSL_memdup(staple->der.data, staple->der.size);
+        unsigned char *copy = OPENSSL_memdup(staple.data, staple.size);
         if (copy == NULL)
             return SSL_TLSEXT_ERR_NOACK;
-        SSL_set_tlsext_status_ocsp_resp(ssl, copy, (long)staple->der.size);
+        SSL_set_tlsext_status_ocsp_resp(ssl, copy, (long)staple.size);
         return SSL_TLSEXT_ERR_OK;
     }
     return SSL_TLSEXT_ERR_NOACK;
@@ -186,9 +229,7 @@ static int on_status(SSL *ssl, void *argument)
 static int on_ticket(SSL *ssl, unsigned char *name, unsigned char *iv,
                      EVP_CIPHER_CTX *cipher, EVP_MAC_CTX *mac, int seals)
 {
-    const struct tls_server *server =
-        SSL_CTX_get_ex_data(SSL_get_SSL_CTX(ssl), server_index);
-    int result = tls_ticket_use(&server->tickets, name, iv, cipher, mac, seals);
+    int result = tls_ticket_use(&settings_of(ssl)->tickets, name, iv, cipher, mac, seals);
 
     /* RFC 8446 C.4: a client uses a ticket once. Without a new ticket, every second
      * connection would need a full handshake. */
@@ -200,7 +241,7 @@ static int on_ticket(SSL *ssl, unsigned char *name, unsigned char *iv,
 /* Derives the session ID context from the client certificate settings. A session from a
  * listener without them, or with another CA, must not be resumed here. Nor must one whose
  * ticket lacks the client's chain. */
-static bool set_session_id(struct tls_server *server, SSL_CTX *ssl,
+static bool set_session_id(struct settings *settings, SSL_CTX *ssl,
                            const struct tls_server_config *config)
 {
     unsigned char digest[SHA256_DIGEST_LENGTH];
@@ -212,8 +253,8 @@ static bool set_session_id(struct tls_server *server, SSL_CTX *ssl,
         buffer_append_slice(&text, SLICE("chain/"));
     buffer_append_slice(&text, config->client_ca);
     SHA256((const unsigned char *)text.data, text.size, digest);
-    memcpy(&server->trust_id, digest, sizeof server->trust_id);
-    server->trust_id |= 1;
+    memcpy(&settings->trust_id, digest, sizeof settings->trust_id);
+    settings->trust_id |= 1;
     bool fine = !text.failed && SSL_CTX_set_session_id_context(ssl, digest, 32) == 1;
     buffer_deinit(&text);
     return fine;
@@ -256,7 +297,7 @@ static enum result trust_client_cas(SSL_CTX *ssl, const struct tls_server_config
     return GW_OK;
 }
 
-static bool set_rules(struct tls_server *server, SSL_CTX *ssl,
+static bool set_rules(struct settings *settings, SSL_CTX *ssl,
                       const struct tls_server_config *config)
 {
     bool has_tickets = config->tickets.count > 0;
@@ -272,14 +313,12 @@ static bool set_rules(struct tls_server *server, SSL_CTX *ssl,
                               SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
     SSL_CTX_set_session_cache_mode(ssl, SSL_SESS_CACHE_OFF);
     SSL_CTX_set_timeout(ssl, TICKET_LIFE_S);
-    if (server->protocols_size > 0)
-        SSL_CTX_set_alpn_select_cb(ssl, on_alpn, server);
+    if (settings->protocols_size > 0)
+        SSL_CTX_set_alpn_select_cb(ssl, on_alpn, settings);
     SSL_CTX_set_tlsext_servername_callback(ssl, on_name);
-    SSL_CTX_set_tlsext_servername_arg(ssl, server);
+    SSL_CTX_set_client_hello_cb(ssl, on_client_hello, NULL);
     SSL_CTX_set_tlsext_status_cb(ssl, on_status);
-    SSL_CTX_set_tlsext_status_arg(ssl, server);
-    return SSL_CTX_set_ex_data(ssl, server_index, server) == 1 &&
-           SSL_CTX_set_min_proto_version(ssl, config->needs_1_3 ? TLS1_3_VERSION
+    return SSL_CTX_set_min_proto_version(ssl, config->needs_1_3 ? TLS1_3_VERSION
                                                                 : TLS1_2_VERSION) == 1 &&
            SSL_CTX_set_cipher_list(ssl, config->is_compatible ? CIPHERS_COMPATIBLE
                                                               : CIPHERS_MODERN) == 1 &&
@@ -287,299 +326,205 @@ static bool set_rules(struct tls_server *server, SSL_CTX *ssl,
            /* One is enough: a client that wants more connections has them resumed. */
            SSL_CTX_set_num_tickets(ssl, has_tickets ? 1 : 0) == 1 &&
            (!has_tickets || SSL_CTX_set_tlsext_ticket_key_evp_cb(ssl, on_ticket) == 1) &&
-           set_session_id(server, ssl, config);
+           set_session_id(settings, ssl, config);
 }
 
-static bool use_certificate(SSL_CTX *ssl, const struct tls_server_certificate *certificate)
-{
-    const struct chain *chain = certificate->chain;
-    STACK_OF(X509) *rest = sk_X509_new_null();
-    bool fine = rest != NULL;
-
-    for (size_t i = 1; fine && i < chain->count; i++)
-        fine = sk_X509_push(rest, chain->items[i]) > 0;
-    fine = fine &&
-           SSL_CTX_use_cert_and_key(ssl, chain->items[0], certificate->key, rest, 1) == 1;
-    sk_X509_free(rest);
-    return fine;
-}
-
-static enum result make_context(struct tls_server *server, struct set *set,
-                                const struct tls_server_config *config, struct error *err)
-{
-    ERR_clear_error();
-    set->ssl = SSL_CTX_new(TLS_server_method());
-    if (set->ssl == NULL || !set_rules(server, set->ssl, config))
-        return error_set(err, GW_INVALID, "create a TLS context: %s", key_openssl_error());
-    for (size_t i = 0; i < set->count; i++) {
-        size_t place = set->members[i];
-        if (!use_certificate(set->ssl, &config->certificates[place]))
-            return error_set(err, GW_INVALID, "certificate %zu cannot be used: %s",
-                             place + 1, key_openssl_error());
-    }
-    enum result result = trust_client_cas(set->ssl, config, err);
-    if (result != GW_OK)
-        return result;
-    return config->peer_cluster_id == NULL ||
-                   tls_peer_verify_require(set->ssl, config->peer_cluster_id)
-               ? GW_OK
-               : error_set(err, GW_NO_MEMORY, "create a TLS context");
-}
-
-static bool has_host(const struct tls_server_certificate *certificate, struct slice host)
-{
-    for (size_t i = 0; i < certificate->host_count; i++)
-        if (slice_equal(certificate->hosts[i], host))
-            return true;
-    return certificate->host_count == 0 && chain_has(certificate->chain, host);
-}
-
-/* Selects the certificates for a name: the first of each key type. */
-static struct set members_of(const struct tls_server_config *config, struct slice host,
-                             size_t first)
-{
-    struct set set = {.count = 0};
-
-    for (size_t i = first; i < config->certificate_count && set.count < SET_MAX; i++) {
-        const struct tls_server_certificate *one = &config->certificates[i];
-        bool is_new = i == first || has_host(one, host);
-        for (size_t j = 0; is_new && j < set.count; j++)
-            is_new = EVP_PKEY_get_base_id(config->certificates[set.members[j]].key) !=
-                     EVP_PKEY_get_base_id(one->key);
-        if (is_new)
-            set.members[set.count++] = i;
-    }
-    return set;
-}
-
-/* Returns NULL if there would be more sets than the names that were counted. */
-static struct set *add_set(struct tls_server *server, const struct set *wanted)
-{
-    for (size_t i = 0; i < server->set_count; i++)
-        if (server->sets[i].count == wanted->count &&
-            memcmp(server->sets[i].members, wanted->members,
-                   wanted->count * sizeof *wanted->members) == 0)
-            return &server->sets[i];
-    if (server->set_count == server->set_capacity)
-        return NULL;
-    server->sets[server->set_count] = *wanted;
-    return &server->sets[server->set_count++];
-}
-
-struct naming {
-    struct tls_server *server;
-    const struct tls_server_config *config;
-    size_t place;
-    bool failed;
-};
-
-/* A name maps to the first certificate that has it, and to those of other key types. */
-static void name(void *owner, struct slice host)
-{
-    struct naming *naming = owner;
-    struct tls_server *server = naming->server;
-    bool is_wildcard = slice_starts_with(host, SLICE("*."));
-    struct table *table = is_wildcard ? &server->wildcards : &server->exact;
-    char *lower = arena_string(&server->arena, host);
-
-    for (size_t i = 0; lower != NULL && i < host.size; i++)
-        if (lower[i] >= 'A' && lower[i] <= 'Z')
-            lower[i] |= 0x20;
-    struct slice full = slice_of(lower, lower == NULL ? 0 : host.size);
-    struct slice key = is_wildcard ? slice_from(full, 1) : full;
-    if (lower == NULL) {
-        naming->failed = true;
-        return;
-    }
-    if (table_get(table, key) != NULL)
-        return;
-    struct set wanted = members_of(naming->config, full, naming->place);
-    struct set *set = add_set(server, &wanted);
-    naming->failed |= set == NULL || !table_put(table, key, set);
-}
-
-static size_t count_names(const struct tls_server_config *config)
-{
-    size_t count = 1;
-
-    for (size_t i = 0; i < config->certificate_count; i++)
-        count += config->certificates[i].host_count > 0 ? config->certificates[i].host_count
-                                                        : 256;
-    return count;
-}
-
-static enum result make_sets(struct tls_server *server,
-                             const struct tls_server_config *config, struct error *err)
-{
-    struct naming naming = {.server = server, .config = config};
-
-    server->set_capacity = count_names(config);
-    server->sets =
-        arena_zalloc(&server->arena, server->set_capacity * sizeof *server->sets);
-    if (server->sets == NULL)
-        return error_set(err, GW_NO_MEMORY, "create a TLS context");
-    for (size_t i = 0; i < config->certificate_count; i++) {
-        const struct tls_server_certificate *one = &config->certificates[i];
-        naming.place = i;
-        for (size_t j = 0; j < one->host_count; j++)
-            name(&naming, one->hosts[j]);
-        if (one->host_count == 0)
-            certificate_each_name(one->chain->items[0], name, &naming);
-        if (i == 0 && server->set_count == 0) { /* no names: it serves unknown ones */
-            server->sets[0] = (struct set){.members = {0}, .count = 1};
-            server->set_count = 1;
-        }
-    }
-    for (size_t i = 0; i < server->set_count && !naming.failed; i++) {
-        enum result result = make_context(server, &server->sets[i], config, err);
-        if (result != GW_OK)
-            return result;
-    }
-    return naming.failed ? error_set(err, GW_NO_MEMORY, "create a TLS context") : GW_OK;
-}
-
-static enum result keep_staples(struct tls_server *server,
-                                const struct tls_server_config *config, struct error *err)
-{
-    server->staples = arena_zalloc(&server->arena, (config->certificate_count + 1) *
-                                                       sizeof *server->staples);
-    for (size_t i = 0; server->staples != NULL && i < config->certificate_count; i++) {
-        const struct tls_server_certificate *one = &config->certificates[i];
-        if (one->ocsp.size == 0)
-            continue;
-        struct slice der = arena_copy(&server->arena, one->ocsp);
-        if (der.data == NULL)
-            return error_set(err, GW_NO_MEMORY, "store an OCSP response");
-        server->staples[server->staple_count++] =
-            (struct staple){one->chain->items[0], der};
-    }
-    return server->staples == NULL ? error_set(err, GW_NO_MEMORY, "store an OCSP response")
-                                   : GW_OK;
-}
-
-static enum result keep_names(struct tls_server *server,
-                              const struct tls_server_config *config, struct error *err)
-{
-    uint64_t from_ms;
-
-    server->known =
-        arena_zalloc(&server->arena, config->certificate_count * sizeof *server->known);
-    if (server->known == NULL)
-        return error_set(err, GW_NO_MEMORY, "create a TLS context");
-    for (size_t i = 0; i < config->certificate_count; i++) {
-        struct known *known = &server->known[server->known_count++];
-        known->name = arena_copy(&server->arena, config->certificates[i].name);
-        certificate_validity(config->certificates[i].chain->items[0], &from_ms,
-                             &known->until_ms);
-        known->validity = validity_of_chain(config->certificates[i].chain);
-    }
-    server->client_ca_validity = validity_of_authorities(config->client_ca);
-    return GW_OK;
-}
-
-static void keep_protocols(struct tls_server *server,
+static void keep_protocols(struct settings *settings,
                            const struct tls_server_config *config)
 {
     for (size_t i = 0; config->protocols[i] != NULL; i++) {
         size_t size = strlen(config->protocols[i]);
-        if (server->protocols_size + size + 1 > sizeof server->protocols)
+        if (settings->protocols_size + size + 1 > sizeof settings->protocols)
             break;
-        server->protocols[server->protocols_size++] = (unsigned char)size;
-        memcpy(server->protocols + server->protocols_size, config->protocols[i], size);
-        server->protocols_size += (unsigned)size;
+        settings->protocols[settings->protocols_size++] = (unsigned char)size;
+        memcpy(settings->protocols + settings->protocols_size, config->protocols[i], size);
+        settings->protocols_size += (unsigned)size;
     }
+}
+
+static enum result make_context(struct tls_server *server,
+                                const struct tls_server_config *config, struct error *err)
+{
+    struct settings *settings = OPENSSL_zalloc(sizeof *settings);
+
+    ERR_clear_error();
+    server->ssl = SSL_CTX_new(TLS_server_method());
+    if (settings == NULL || server->ssl == NULL ||
+        SSL_CTX_set_ex_data(server->ssl, settings_index, settings) != 1) {
+        OPENSSL_free(settings);
+        return error_set(err, GW_NO_MEMORY, "create a TLS context");
+    }
+    server->settings = settings;
+    settings->rejects_unknown = config->rejects_unknown;
+    settings->client = config->client;
+    settings->tickets = config->tickets;
+    settings->client_ca_validity = validity_of_authorities(config->client_ca);
+    keep_protocols(settings, config);
+    if (!set_rules(settings, server->ssl, config))
+        return error_set(err, GW_INVALID, "create a TLS context: %s", key_openssl_error());
+    const enum result result = trust_client_cas(server->ssl, config, err);
+    if (result != GW_OK)
+        return result;
+    return config->peer_cluster_id == NULL ||
+                   tls_peer_verify_require(server->ssl, config->peer_cluster_id)
+               ? GW_OK
+               : error_set(err, GW_NO_MEMORY, "create a TLS context");
+}
+
+static bool load_fallback(struct tls_server *server, const struct tls_server *previous)
+{
+    const struct tls_sni_choice *fallback = &server->index.fallback;
+
+    for (size_t i = 0; i < fallback->count; i++) {
+        server->fallback_pairs[i] =
+            fallback->members[i] == previous->index.fallback.members[i]
+                ? tls_key_pair_ref(previous->fallback_pairs[i])
+                : tls_credential_load(fallback->members[i]);
+        if (server->fallback_pairs[i] == NULL)
+            return false;
+    }
+    return true;
+}
+
+enum result tls_server_derive(const struct tls_server *previous,
+                              const struct tls_server_config *config,
+                              struct tls_credential *const *credentials, size_t count,
+                              struct tls_server **ret_server, struct error *err)
+{
+    static const struct tls_server none;
+    enum result result = GW_OK;
+
+    if (count == 0)
+        return error_set(err, GW_INVALID, "there is no certificate");
+    struct tls_server *server = calloc(1, sizeof *server);
+    if (server == NULL)
+        return error_set(err, GW_NO_MEMORY, "create a TLS context");
+    pthread_once(&index_once, make_indexes);
+    atomic_init(&server->references, 1);
+    if (previous == NULL)
+        previous = &none;
+    if (config != NULL) {
+        result = make_context(server, config, err);
+    } else {
+        SSL_CTX_up_ref(previous->ssl);
+        server->ssl = previous->ssl;
+        server->settings = previous->settings;
+    }
+    if (result == GW_OK &&
+        (!tls_sni_index_init(&server->index, &previous->index, credentials, count) ||
+         !load_fallback(server, previous)))
+        result = error_set(err, GW_NO_MEMORY, "create a TLS context");
+    if (result != GW_OK) {
+        tls_server_unref(server);
+        return result;
+    }
+    *ret_server = server;
+    return GW_OK;
 }
 
 enum result tls_server_new(const struct tls_server_config *config,
                            struct tls_server **ret_server, struct error *err)
 {
-    struct tls_server *server = calloc(1, sizeof *server);
+    const size_t count = config->certificate_count;
+    struct tls_credential **credentials =
+        calloc(count + 1, sizeof(struct tls_credential *));
+    enum result result = GW_OK;
 
-    pthread_once(&server_once, make_index);
-    if (server == NULL)
+    if (credentials == NULL)
         return error_set(err, GW_NO_MEMORY, "create a TLS context");
-    arena_init(&server->arena, 0, 0);
-    table_init(&server->exact);
-    table_init(&server->wildcards);
-    server->rejects_unknown = config->rejects_unknown;
-    server->client = config->client;
-    server->tickets = config->tickets;
-    keep_protocols(server, config);
-    enum result result = make_sets(server, config, err);
-    if (result == GW_OK)
-        result = keep_staples(server, config, err);
-    if (result == GW_OK)
-        result = keep_names(server, config, err);
-    SSL_CTX *first = server->set_count > 0 ? server->sets[0].ssl : NULL;
-    if (result == GW_OK && SSL_CTX_set_ex_data(first, owner_index, server) != 1)
-        result = error_set(err, GW_NO_MEMORY, "create a TLS context");
-    if (result != GW_OK) {
-        server_deinit(server);
-        SSL_CTX_free(first);
-        return result;
+    for (size_t i = 0; result == GW_OK && i < count; i++) {
+        struct tls_server_certificate certificate = config->certificates[i];
+        certificate.key_pem = SLICE(""); /* never evicted */
+        result = tls_credential_new(&certificate, true, &credentials[i], err);
     }
-    server->ssl = first;
-    *ret_server = server;
-    return GW_OK;
+    if (result == GW_OK)
+        result = tls_server_derive(NULL, config, credentials, count, ret_server, err);
+    for (size_t i = 0; i < count; i++)
+        tls_credential_unref(credentials[i]);
+    free((void *)credentials);
+    return result;
 }
 
 struct tls_server *tls_server_ref(struct tls_server *server)
 {
     if (server != NULL)
-        SSL_CTX_up_ref(server->ssl);
+        cow_retain(&server->references);
     return server;
 }
 
 void tls_server_unref(struct tls_server *server)
 {
-    if (server != NULL)
-        SSL_CTX_free(server->ssl);
+    if (server == NULL || !cow_release(&server->references))
+        return;
+    release_pairs(server->fallback_pairs);
+    tls_sni_index_deinit(&server->index);
+    SSL_CTX_free(server->ssl);
+    free(server);
 }
+
+/* --- queries -------------------------------------------------------------- */
 
 void tls_server_each(const struct tls_server *server, tls_certificate_fn visit, void *owner)
 {
-    for (size_t i = 0; i < server->known_count; i++)
-        visit(owner, server->known[i].name, server->known[i].until_ms);
+    for (size_t i = 0; i < server->index.count; i++) {
+        const struct tls_credential *credential = tls_sni_index_at(&server->index, i);
+        visit(owner, credential->name, credential->until_ms);
+    }
+}
+
+void tls_server_each_due(const struct tls_server *server, uint64_t wall_ms,
+                         tls_due_fn visit, void *owner)
+{
+    const struct tls_sni_index *index = &server->index;
+
+    for (size_t i = 0; (i = tls_sni_index_next_due(index, i, wall_ms)) < index->count;
+         i++) {
+        const struct tls_credential *credential = tls_sni_index_at(index, i);
+        if (!visit(owner, credential->name, credential->until_ms))
+            return;
+    }
 }
 
 void tls_server_each_validity(const struct tls_server *server, tls_validity_fn visit,
                               void *owner)
 {
-    for (size_t i = 0; i < server->known_count; i++)
-        visit(owner, server->known[i].name, server->known[i].validity);
+    for (size_t i = 0; i < server->index.count; i++) {
+        const struct tls_credential *credential = tls_sni_index_at(&server->index, i);
+        visit(owner, credential->name, credential->validity);
+    }
 }
 
 struct slice tls_server_invalid_certificate(const struct tls_server *server,
                                             struct slice host, uint64_t wall_ms)
 {
-    const struct set *set = find_set(server, host);
+    const struct tls_sni_choice *choice = tls_sni_index_find(&server->index, host);
 
-    if (set == NULL)
-        set = &server->sets[0];
-    for (size_t i = 0; i < set->count; i++)
-        if (validity_at(server->known[set->members[i]].validity, wall_ms) == VALIDITY_VALID)
+    if (choice == NULL)
+        choice = &server->index.fallback;
+    for (size_t i = 0; i < choice->count; i++)
+        if (validity_at(choice->members[i]->validity, wall_ms) == VALIDITY_VALID)
             return SLICE("");
-    return server->known[set->members[0]].name;
+    return choice->members[0]->name;
 }
 
 struct validity tls_server_client_ca_validity(const struct tls_server *server)
 {
-    return server->client_ca_validity;
+    return server->settings->client_ca_validity;
 }
 
 enum tls_server_client tls_server_client_mode(const struct tls_server *server)
 {
-    return server->client;
+    return server->settings->client;
 }
 
 uint64_t tls_server_trust_id(const struct tls_server *server)
 {
-    return server->trust_id;
+    return server->settings->trust_id;
 }
 
 uint64_t tls_server_session_trust_id(const SSL *session)
 {
-    return tls_server_trust_id(SSL_CTX_get_ex_data(SSL_get_SSL_CTX(session), server_index));
+    return settings_of(session)->trust_id;
 }
 
 bool tls_server_trusts(const struct tls_server *server, const SSL *session)
@@ -587,11 +532,66 @@ bool tls_server_trusts(const struct tls_server *server, const SSL *session)
     return tls_recheck_client(server->ssl, session);
 }
 
+/* --- sessions ------------------------------------------------------------- */
+
 SSL *tls_server_session(struct tls_server *server)
 {
-    SSL *ssl = SSL_new(server->ssl);
+    struct handshake *handshake = OPENSSL_zalloc(sizeof *handshake);
+    SSL *ssl = handshake == NULL ? NULL : SSL_new(server->ssl);
 
-    if (ssl != NULL)
-        SSL_set_accept_state(ssl);
+    if (ssl == NULL || SSL_set_ex_data(ssl, handshake_index, handshake) != 1) {
+        SSL_free(ssl);
+        OPENSSL_free(handshake);
+        return NULL;
+    }
+    handshake->server = tls_server_ref(server);
+    SSL_set_accept_state(ssl);
     return ssl;
+}
+
+void tls_server_end_handshake(SSL *session)
+{
+    pthread_once(&index_once, make_indexes);
+    struct handshake *handshake = handshake_of(session);
+
+    if (handshake != NULL && SSL_set_ex_data(session, handshake_index, NULL) == 1)
+        handshake_free(handshake);
+}
+
+bool tls_server_is_loaded(const SSL *session)
+{
+    return collect_pairs(handshake_of(session));
+}
+
+void tls_server_load_begin(struct tls_server_load *load, const SSL *session)
+{
+    const struct handshake *handshake = handshake_of(session);
+
+    *load = (struct tls_server_load){.choice = *handshake->choice};
+    for (size_t i = 0; i < load->choice.count; i++) {
+        tls_credential_ref(load->choice.members[i]);
+        load->pairs[i] = tls_key_pair_ref(handshake->pairs[i]);
+    }
+}
+
+void tls_server_load_run(struct tls_server_load *load)
+{
+    for (size_t i = 0; i < load->choice.count; i++)
+        if (load->pairs[i] == NULL)
+            load->pairs[i] = tls_credential_load(load->choice.members[i]);
+}
+
+/* The session gets the key pairs directly, because the cache may have evicted them. */
+void tls_server_load_end(struct tls_server_load *load, SSL *session)
+{
+    struct handshake *handshake = session == NULL ? NULL : handshake_of(session);
+
+    for (size_t i = 0; i < load->choice.count; i++) {
+        if (handshake != NULL && handshake->pairs[i] == NULL) {
+            handshake->pairs[i] = tls_key_pair_ref(load->pairs[i]);
+            handshake->has_failed_load |= load->pairs[i] == NULL;
+        }
+        tls_credential_unref(load->choice.members[i]);
+    }
+    release_pairs(load->pairs);
 }

@@ -21,12 +21,25 @@ struct tls_upstream {
     SSL_CTX *ssl; /* NULL: failed */
     enum tls_upstream_verify verify;
     uint64_t key;
-    char sni[256]; /* empty: the endpoint's host */
-    char why[256];
-    char certificate[64]; /* the client certificate's name; empty: none */
+    struct tls_upstream *base; /* a reference; NULL: it owns `ssl` */
+    char certificate[64];      /* the client certificate's name; empty: none */
     uint64_t until_ms;
     struct validity validity, ca_validity;
+    char text[]; /* with `ssl`, the server name or nothing; without, why it failed */
 };
+
+/* NULL: out of memory. */
+static struct tls_upstream *allocate(struct slice text)
+{
+    struct tls_upstream *upstream = calloc(1, sizeof *upstream + text.size + 1);
+
+    if (upstream == NULL)
+        return NULL;
+    atomic_init(&upstream->references, 1);
+    if (text.size > 0)
+        memcpy(upstream->text, text.data, text.size);
+    return upstream;
+}
 
 static X509_STORE *system_store;
 static pthread_once_t system_once = PTHREAD_ONCE_INIT;
@@ -144,16 +157,12 @@ static uint64_t key_of(const struct tls_upstream_config *config)
 enum result tls_upstream_new(const struct tls_upstream_config *config,
                              struct tls_upstream **ret_upstream, struct error *err)
 {
-    struct tls_upstream *upstream = calloc(1, sizeof *upstream);
+    struct tls_upstream *upstream = allocate(config->sni);
 
     if (upstream == NULL)
         return error_set(err, GW_NO_MEMORY, "create a TLS context");
-    atomic_init(&upstream->references, 1);
     upstream->verify = config->verify;
     upstream->key = key_of(config);
-    if (config->sni.size < sizeof upstream->sni)
-        memcpy(upstream->sni, config->sni.data == NULL ? "" : config->sni.data,
-               config->sni.size);
     if (config->chain != NULL) {
         uint64_t from_ms;
         snprintf(upstream->certificate, sizeof upstream->certificate, "%.*s",
@@ -174,14 +183,34 @@ enum result tls_upstream_new(const struct tls_upstream_config *config,
 
 struct tls_upstream *tls_upstream_new_failed(const char *why)
 {
-    struct tls_upstream *upstream = calloc(1, sizeof *upstream);
+    struct tls_upstream *upstream = allocate(slice_from_string(why));
 
+    if (upstream != NULL)
+        upstream->key = 1;
+    return upstream;
+}
+
+struct tls_upstream *tls_upstream_with_name(struct tls_upstream *base, struct slice sni)
+{
+    if (base->ssl == NULL)
+        return tls_upstream_ref(base);
+    struct tls_upstream *upstream = allocate(sni);
     if (upstream == NULL)
         return NULL;
-    atomic_init(&upstream->references, 1);
-    upstream->key = 1;
-    snprintf(upstream->why, sizeof upstream->why, "%s", why);
+    upstream->base = tls_upstream_ref(base);
+    upstream->ssl = base->ssl;
+    upstream->verify = base->verify;
+    upstream->key = hash_stable_seeded(sni, base->key) | 1;
+    memcpy(upstream->certificate, base->certificate, sizeof base->certificate);
+    upstream->until_ms = base->until_ms;
+    upstream->validity = base->validity;
+    upstream->ca_validity = base->ca_validity;
     return upstream;
+}
+
+bool tls_upstream_is_shared(struct tls_upstream *upstream)
+{
+    return atomic_load_explicit(&upstream->references, memory_order_acquire) > 1;
 }
 
 uint64_t tls_upstream_key(const struct tls_upstream *upstream)
@@ -191,7 +220,7 @@ uint64_t tls_upstream_key(const struct tls_upstream *upstream)
 
 const char *tls_upstream_failure(const struct tls_upstream *upstream)
 {
-    return upstream->ssl == NULL ? upstream->why : NULL;
+    return upstream->ssl == NULL ? upstream->text : NULL;
 }
 
 struct slice tls_upstream_certificate(const struct tls_upstream *upstream,
@@ -223,14 +252,17 @@ void tls_upstream_unref(struct tls_upstream *upstream)
     if (upstream == NULL ||
         atomic_fetch_sub_explicit(&upstream->references, 1, memory_order_acq_rel) != 1)
         return;
-    SSL_CTX_free(upstream->ssl);
+    struct tls_upstream *base = upstream->base;
+    if (base == NULL)
+        SSL_CTX_free(upstream->ssl);
     free(upstream);
+    tls_upstream_unref(base);
 }
 
 SSL *tls_upstream_session(struct tls_upstream *upstream, struct slice host)
 {
     const struct slice name =
-        upstream->sni[0] != '\0' ? slice_from_string(upstream->sni) : host;
+        upstream->text[0] != '\0' ? slice_from_string(upstream->text) : host;
     SSL *ssl = upstream->ssl == NULL ? NULL : SSL_new(upstream->ssl);
 
     if (ssl == NULL)

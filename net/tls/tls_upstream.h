@@ -33,6 +33,11 @@ enum result tls_upstream_new(const struct tls_upstream_config *config,
 /* Creates a placeholder for an incomplete configuration. It never creates a session, so
  * connections fail instead of falling back to plain text. */
 struct tls_upstream *tls_upstream_new_failed(const char *why);
+/* Returns a configuration that shares the OpenSSL context of `base` and has this server
+ * name. NULL: out of memory. */
+struct tls_upstream *tls_upstream_with_name(struct tls_upstream *base, struct slice sni);
+/* Whether it has more than one reference. */
+bool tls_upstream_is_shared(struct tls_upstream *upstream);
 /* A key that is equal for equal configurations, and never 0. It lets connections and
  * sessions survive a configuration change. */
 uint64_t tls_upstream_key(const struct tls_upstream *upstream);

@@ -1,5 +1,5 @@
-/* The index from credentials to Consumers. It is compiled from the catalog into the runtime
- * config's arena and is read-only. Any thread.
+/* The index from credentials to Consumers. It is immutable, so any thread may read it, and
+ * it shares what is unchanged with the index of the previous revision.
  *
  * A credential that two Consumers share is rejected. */
 #ifndef GW_NODE_POLICY_CONSUMERS_H
@@ -37,34 +37,43 @@ enum credential_kind {
     /* Separate kinds, so that a SAN that looks like a subject does not match one. */
     CREDENTIAL_CERT_SUBJECT,
     CREDENTIAL_CERT_DNS,
-    CREDENTIAL_CERT_URI
+    CREDENTIAL_CERT_URI,
+    CREDENTIAL_KIND_COUNT
 };
 
 struct credential {
-    struct slice
-        text;     /* SHA-256 of an API key, "issuer|sub" of a token; data NULL: free slot */
-    uint8_t kind; /* enum credential_kind */
+    struct slice text; /* SHA-256 of an API key, "issuer|sub" of a token */
+    uint8_t kind;      /* enum credential_kind */
     bool is_ambiguous; /* another Consumer has it too */
     const struct consumer *consumer;
     struct slice password_hash; /* of a user */
     uint64_t from_ms, until_ms; /* wall time; from_ms inclusive, until_ms exclusive */
 };
 
-struct consumers {
-    struct credential *slots;      /* hash table with linear probing */
-    uint32_t capacity;             /* power of two */
-    bool has_tiers;                /* some Consumer sets its own importance */
-    struct slice *password_hashes; /* of all users */
-    size_t password_count, password_capacity;
-    uint64_t decoy_seed; /* derived from the hashes, so clients cannot know it */
+struct consumers;
+
+struct consumers_options {
+    /* How long the node has had no quorum. A Consumer is disabled once that reaches its
+     * `failClosedAfter`. */
+    uint64_t no_quorum_ms;
+    bool rereads_zones; /* else only the time zones that could not be read */
 };
 
-/* `alone_ms` is how long the node has had no quorum. A Consumer is disabled once that
- * reaches its `failClosedAfter`. `warn` may be NULL. NULL: out of memory. */
-struct consumers *consumers_build(struct arena *arena, const struct catalog *catalog,
-                                  uint64_t alone_ms,
-                                  void (*warn)(void *context, const char *text),
-                                  void *context);
+/* Builds the index of `catalog`. `previous` may be NULL; otherwise it is the index of
+ * `previous_catalog`. NULL: out of memory. */
+struct consumers *consumers_new(const struct consumers *previous,
+                                const struct catalog *previous_catalog,
+                                const struct catalog *catalog,
+                                const struct consumers_options *options);
+/* Accepts NULL. */
+void consumers_free(struct consumers *consumers);
+
+/* Reports at most `limit` warnings, sorted. */
+void consumers_each_warning(const struct consumers *consumers, size_t limit,
+                            void (*warn)(void *context, const char *text), void *context);
+/* True if this `no_quorum_ms` disables the same Consumers as the one of the build. */
+bool consumers_are_valid_for(const struct consumers *consumers, uint64_t no_quorum_ms);
+bool consumers_have_quotas(const struct consumers *consumers);
 /* Whether some Consumer sets its own importance. */
 bool consumers_have_tiers(const struct consumers *consumers);
 /* Returns the credential that is valid at `wall_ms`, or NULL. */

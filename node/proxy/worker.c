@@ -380,7 +380,8 @@ enum result worker_start(const struct worker_options *options, struct worker **r
         !has_log || !filter_list_init_worker(worker) || worker->request == NULL ||
         worker->response == NULL || worker->head == NULL ||
         worker->shared_counters == NULL || !h2_session_start_worker(worker) ||
-        !upstream_h2_start_worker(worker) || !conn_tls_state_init(&worker->tls) ||
+        !upstream_h2_start_worker(worker) ||
+        !conn_tls_state_init(&worker->tls, &worker->uv) ||
         !worker_metrics_init(&worker->counts, options->metrics, (int)options->number)) {
         worker_free(worker);
         return error_set(err, GW_NO_MEMORY, "start worker %u", options->number);

@@ -53,6 +53,22 @@ enum result compile_pattern(struct compile *compile, struct slice text,
     return GW_OK;
 }
 
+enum result compile_open(void *context, const struct resource *resource, const char *path,
+                         const struct blob *blob, struct slice *ret_content,
+                         struct error *err)
+{
+    const struct compile *compile = context;
+    const struct compile_files *files = compile->options->files;
+
+    if (blob->form == BLOB_INLINE) {
+        *ret_content = blob->value;
+        return GW_OK;
+    }
+    return files == NULL
+               ? error_set(err, GW_NOT_FOUND, "this node cannot read files")
+               : files->open(files->owner, resource, path, blob, ret_content, err);
+}
+
 enum result compile_slot(struct compile *compile, struct slice key,
                          struct health_slot **ret_slot, struct error *err)
 {
@@ -191,6 +207,8 @@ enum result runtime_config_compile(const struct catalog *catalog,
     arena_init(&compile.scratch, BLOCK_BYTES, 0);
     runtime->health_state = options->health_state;
     runtime->tls = options->tls;
+    if (options->tls != NULL && options->tls->dial_version != NULL)
+        runtime->dial_version = options->tls->dial_version(options->tls->owner, catalog);
     result = compile_frame(&compile, err);
     if (result == GW_OK)
         result = compile_services(&compile, err);
@@ -198,7 +216,6 @@ enum result runtime_config_compile(const struct catalog *catalog,
         result = compile_listeners(&compile, err);
     if (result == GW_OK)
         result = compile_consumers(&compile, err);
-    runtime->consumers = compile.consumers;
     if (result == GW_OK)
         result = compile_key_sets(&compile, err);
     if (result == GW_OK)

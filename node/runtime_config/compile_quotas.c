@@ -1,5 +1,4 @@
-/* Settings for counting usage across nodes: Cluster.quotas, Region.quotaShare, and whether
- * any Consumer has a calendar quota. */
+/* Settings for counting usage across nodes: Cluster.quotas and Region.quotaShare. */
 #include "node/runtime_config/runtime_config_internal.h"
 
 bool compile_quotas(struct compile *compile)
@@ -16,10 +15,6 @@ bool compile_quotas(struct compile *compile)
     settings->quota_leases =
         (struct quota_leases){policy_ms(quotas->ownership_ms), policy_ms(quotas->grant_ms)};
     settings->quota_shares = shares;
-    catalog_each(compile->catalog, KIND_CONSUMER, resource)
-    {
-        settings->has_calendar_quotas |= resource->consumer->quota != NULL;
-    }
     catalog_each(compile->catalog, KIND_REGION, resource)
     {
         if (resource->region->quota_share == GW_ABSENT_SHARE)

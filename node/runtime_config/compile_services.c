@@ -303,6 +303,14 @@ static bool refresh_tls(void *context, struct cow_item *member)
     return is_current || mark_changed(compile, member);
 }
 
+static bool is_tls_unchanged(const struct compile *compile)
+{
+    const struct compile_tls *tls = compile->options->tls;
+
+    return tls != NULL && tls->dial_version != NULL && compile->previous != NULL &&
+           compile->previous->dial_version == compile->runtime->dial_version;
+}
+
 enum result compile_services(struct compile *compile, struct error *err)
 {
     struct service_set *set = &compile->runtime->services;
@@ -310,8 +318,9 @@ enum result compile_services(struct compile *compile, struct error *err)
     if (compile->previous != NULL)
         service_set_share(&compile->previous->services, set);
     return follow_resources(compile) && follow_dns(compile) &&
-                   cow_map_each(service_groups_get(&set->groups, TLS_GROUP), refresh_tls,
-                                compile)
+                   (is_tls_unchanged(compile) ||
+                    cow_map_each(service_groups_get(&set->groups, TLS_GROUP), refresh_tls,
+                                 compile))
                ? GW_OK
                : error_set(err, GW_NO_MEMORY, "compile services");
 }

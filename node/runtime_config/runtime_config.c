@@ -40,6 +40,7 @@ void runtime_config_dispose(struct runtime_config *runtime)
     routes_deinit(&runtime->routes);
     service_set_deinit(&runtime->services);
     cow_item_unref(runtime->relay_gateways);
+    consumers_free(runtime->consumers);
     for (uint32_t i = 0; i < runtime->key_set_count; i++)
         jwks_unref(runtime->key_sets[i].jwks);
     if (runtime->tls != NULL) {

@@ -364,6 +364,9 @@ struct compile_tls {
     enum result (*dial)(void *owner, const struct catalog *catalog, struct slice name,
                         const struct service_spec *service, struct tls_upstream **ret_dial,
                         struct error *err);
+    /* Called first in each compile. While its result stays the same, `dial` returns the
+     * same context for an unchanged Service. May be NULL: then that is not known. */
+    uint64_t (*dial_version)(void *owner, const struct catalog *catalog);
     /* Creates both TLS contexts for connections between gateways. False: not available. */
     bool (*relay)(void *owner, struct tls_server **ret_serve,
                   struct tls_upstream **ret_dial);
@@ -416,7 +419,7 @@ struct compile_options {
     const struct runtime_config *previous;
     struct slice node_name, node_region, node_zone;
     bool is_witness;       /* a witness opens no listeners */
-    uint64_t no_quorum_ms; /* without a quorum: see consumers_build */
+    uint64_t no_quorum_ms; /* without a quorum: see consumers.h */
     struct health_state *health_state;
     const struct discovered *discovered; /* by DNS; NULL: nothing. Borrowed */
     const struct bind_override {

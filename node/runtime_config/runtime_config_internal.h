@@ -49,11 +49,12 @@ struct runtime_config {
     struct unreadable unreadable[UNREADABLE_MAX];
     uint32_t unreadable_count;
 
-    const struct consumers *consumers;
-    struct key_set *key_sets; /* by name, each with a reference to its keys */
+    struct consumers *consumers; /* owned */
+    struct key_set *key_sets;    /* by name, each with a reference to its keys */
     uint32_t key_set_count;
 
     const struct compile_tls *tls; /* borrowed; outlives all runtime configs */
+    uint64_t dial_version;         /* of `tls`, when the compile began */
     void (*on_unused)(void *context, struct runtime_config *runtime);
     void *context;
 };
@@ -65,7 +66,6 @@ struct compile {
     const struct compile_options *options;
     const struct runtime_config *previous; /* NULL: compile everything */
     struct arena scratch;
-    const struct consumers *consumers; /* NULL until the Consumers are compiled */
     struct compiled *object; /* that is being compiled; NULL: the runtime config itself */
     struct routes_compile *routes; /* NULL outside compile_routes() */
     bool is_out_of_memory; /* while reading a file or a secret, which must not be cached */
@@ -110,15 +110,15 @@ bool compile_dns_names(struct arena *arena, const struct service_spec *spec,
 bool compile_health_settings(struct compile *compile, struct arena *arena,
                              const struct service_spec *spec, uint64_t revision,
                              struct target_service *service);
+/* compile_consumers.c */
+enum result compile_consumers(struct compile *compile, struct error *err);
+enum result compile_key_sets(struct compile *compile, struct error *err);
 /* compile_quotas.c; false: out of memory. */
 bool compile_quotas(struct compile *compile);
 /* compile_routes.c; `plan` and `effective` as in struct filter_compile. */
 enum result compile_filters(struct compile *compile, const struct plan *plan,
                             const struct effective *effective,
                             const struct filter_chain **ret_chain, struct error *err);
-/* compile_auth.c */
-enum result compile_consumers(struct compile *compile, struct error *err);
-enum result compile_key_sets(struct compile *compile, struct error *err);
 /* As `open` of compile_files; `context` is the compile. */
 enum result compile_open(void *context, const struct resource *resource, const char *path,
                          const struct blob *blob, struct slice *ret_content,

@@ -21,15 +21,9 @@
 #define AGAIN_MS 10000
 #define EXPIRES  "gw_tls_certificate_expiry_timestamp_seconds"
 
-/* A certificate with several users is visited several times. */
-static void each(const struct runtime_config *runtime, tls_certificate_fn told, void *owner)
+static void each_of_services(const struct runtime_config *runtime, tls_certificate_fn told,
+                             void *owner)
 {
-    for (uint32_t i = 0; i < runtime_config_listener_count(runtime); i++) {
-        const struct runtime_config_listener *listener =
-            runtime_config_listener_at(runtime, i);
-        if (listener->tls != NULL)
-            tls_server_each(listener->tls, told, owner);
-    }
     for (uint32_t i = 0; i < runtime_config_service_count(runtime); i++) {
         const struct target_service *service = runtime_config_service_at(runtime, i);
         uint64_t until_ms = 0;
@@ -39,6 +33,18 @@ static void each(const struct runtime_config *runtime, tls_certificate_fn told, 
         if (name.size > 0)
             told(owner, name, until_ms);
     }
+}
+
+/* A certificate with several users is visited several times. */
+static void each(const struct runtime_config *runtime, tls_certificate_fn told, void *owner)
+{
+    for (uint32_t i = 0; i < runtime_config_listener_count(runtime); i++) {
+        const struct runtime_config_listener *listener =
+            runtime_config_listener_at(runtime, i);
+        if (listener->tls != NULL)
+            tls_server_each(listener->tls, told, owner);
+    }
+    each_of_services(runtime, told, owner);
 }
 
 static void show(void *owner, struct slice name, uint64_t until_ms)
@@ -58,7 +64,25 @@ static void show(void *owner, struct slice name, uint64_t until_ms)
 
 void expiry_gauges(struct control *control)
 {
-    metrics_hide(control->options.metrics, EXPIRES);
+    struct metrics *metrics = control->options.metrics;
+    const struct tls_credential_counts counts = tls_credential_counts();
+    const struct slice none = {0};
+
+    metric_set(metrics_gauge(metrics, "gw_tls_certificates_cached",
+                             "Certificates that are loaded and ready for a handshake.",
+                             none, -1),
+               counts.cached);
+    metric_set(
+        metrics_counter(
+            metrics, "gw_tls_certificate_loads_total",
+            "Certificates that were loaded on demand because they were not in the cache.",
+            none, -1),
+        counts.loads);
+    metric_set(metrics_counter(metrics, "gw_tls_certificate_evictions_total",
+                               "Certificates that were evicted because the cache was full.",
+                               none, -1),
+               counts.evictions);
+    metrics_hide(metrics, EXPIRES);
     if (publish_state(control)->current != NULL)
         each(publish_state(control)->current, show, control);
 }
@@ -67,42 +91,58 @@ struct search {
     const struct catalog *catalog;
     struct table found; /* a certificate that several use is found once */
     uint64_t wall_ms;
+    size_t limit;
     expiry_fn *tell;
     void *owner;
 };
 
-/* An internal certificate is renewed with a third of its lifetime left. It deserves a
- * warning only if that renewal is overdue. */
-static uint64_t warn_before_ms(const struct certificate_spec *spec)
-{
-    if (spec->internal != NULL && spec->internal->lifetime_ms / 6 < spec->warn_before_ms)
-        return spec->internal->lifetime_ms / 6;
-    return spec->warn_before_ms;
-}
-
-static void look(void *owner, struct slice name, uint64_t until_ms)
+/* Returns false when the search has found enough. */
+static bool look(void *owner, struct slice name, uint64_t until_ms)
 {
     struct search *search = owner;
     const struct resource *resource = catalog_get(search->catalog, KIND_CERTIFICATE, name);
 
+    if (search->found.count == search->limit)
+        return false;
     if (resource == NULL || table_get(&search->found, name) != NULL ||
-        until_ms > search->wall_ms + warn_before_ms(resource->certificate))
-        return;
+        until_ms > search->wall_ms + tls_certificates_warn_before_ms(resource->certificate))
+        return true;
     table_put(&search->found, name, search);
     search->tell(search->owner, name, until_ms);
+    return true;
+}
+
+static void look_at_service(void *owner, struct slice name, uint64_t until_ms)
+{
+    look(owner, name, until_ms);
+}
+
+/* Visits at most `limit` certificates. */
+static void find_due(const struct control *control, uint64_t wall_ms, size_t limit,
+                     expiry_fn *found, void *owner)
+{
+    const struct runtime_config *runtime = publish_state(control)->current;
+    struct search search = {
+        .wall_ms = wall_ms, .limit = limit, .tell = found, .owner = owner};
+
+    if (runtime == NULL || control->visible == NULL)
+        return;
+    search.catalog = &control->visible->catalog;
+    table_init(&search.found);
+    for (uint32_t i = 0; i < runtime_config_listener_count(runtime); i++) {
+        const struct tls_server *tls = runtime_config_listener_at(runtime, i)->tls;
+        if (tls != NULL)
+            tls_server_each_due(tls, wall_ms, look, &search);
+    }
+    if (catalog_count(search.catalog, KIND_CERTIFICATE) > 0)
+        each_of_services(runtime, look_at_service, &search);
+    table_deinit(&search.found);
 }
 
 void expiry_each_due(const struct control *control, uint64_t wall_ms, expiry_fn *found,
                      void *owner)
 {
-    struct search search = {.wall_ms = wall_ms, .tell = found, .owner = owner};
-
-    if (publish_state(control)->current == NULL || control->visible == NULL)
-        return;
-    search.catalog = &control->visible->catalog;
-    table_init(&search.found);
-    each(publish_state(control)->current, look, &search);
-    table_deinit(&search.found);
+    find_due(control, wall_ms, SIZE_MAX, found, owner);
 }
 
 static void warn(void *owner, struct slice name, uint64_t until_ms)
@@ -167,7 +207,7 @@ static void look_again(struct control *control, uint64_t now_ms, uint64_t wall_m
     expiring->seen = publish_state(control)->current;
     expiring->again_ms = now_ms + AGAIN_MS;
     expiring->count = 0;
-    expiry_each_due(control, wall_ms, note, expiring);
+    find_due(control, wall_ms, EXPIRING_MAX, note, expiring);
     note_own(control, wall_ms);
 }
 

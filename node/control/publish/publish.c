@@ -14,16 +14,16 @@
 #include "node/control/discovery/discover.h"
 #include "node/control/discovery/jwks_fetch.h"
 #include "node/control/discovery/resolver.h"
+#include "node/runtime_config/lookup.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
-#define FAIL_CLOSED_MIN_MS 1000 /* the minimum of failClosedAfter */
-#define REST_FACTOR        2
-#define REST_MAX_US        500000
-#define REST_SHORT_FACTOR  10
-#define REST_SHORT_MIN_US  5000
-#define REST_SHORT_MAX_US  10000
+#define REST_FACTOR       2
+#define REST_MAX_US       500000
+#define REST_SHORT_FACTOR 10
+#define REST_SHORT_MIN_US 5000
+#define REST_SHORT_MAX_US 10000
 
 /* A worker usually drops the last reference of an old runtime config, and must not
  * spend time freeing megabytes. The config is mailed back here and freed on the thread
@@ -371,30 +371,17 @@ void publish_start(struct control *control)
     start(control);
 }
 
-/* Whether this node's lag has crossed a Consumer's failClosedAfter since the last
- * compile, in either direction. */
-static bool has_crossed_fail_closed(const struct catalog *catalog, uint64_t before_ms,
-                                    uint64_t now_ms)
-{
-    const struct resource *resource;
-
-    if (before_ms < FAIL_CLOSED_MIN_MS && now_ms < FAIL_CLOSED_MIN_MS)
-        return false;
-    catalog_each(catalog, KIND_CONSUMER, resource)
-    {
-        uint64_t after_ms = resource->consumer->fail_closed_after_ms;
-        if ((before_ms >= after_ms) != (now_ms >= after_ms))
-            return true;
-    }
-    return false;
-}
-
+/* Compiles again when this node's lag has crossed a Consumer's failClosedAfter, in either
+ * direction. During a compile, the next tick decides. */
 static void publish_alone(struct control *control)
 {
-    if (control->visible != NULL &&
-        has_crossed_fail_closed(&control->visible->catalog,
-                                publish_state(control)->options.no_quorum_ms,
-                                control_lag_ms(control)))
+    const struct publish *publish = publish_state(control);
+
+    if (publish->current == NULL)
+        return;
+    const struct consumers *consumers = lookup_consumers(publish->current);
+    if (publish->compiling == NULL &&
+        !consumers_are_valid_for(consumers, control_lag_ms(control)))
         publish_again(control);
 }
 
@@ -562,6 +549,12 @@ static void on_nodes_changed(struct control *control, const struct nodes_change 
     relay_peers_follow(control);
 }
 
+static void on_reload(struct control *control)
+{
+    tls_contexts_check_all(&publish_state(control)->maker);
+    publish_again(control);
+}
+
 static void on_deinit(struct control *control)
 {
     struct publish *publish = publish_state(control);
@@ -587,7 +580,7 @@ static struct control_module publish_module = {
     .on_nodes_changed = on_nodes_changed,
     .on_catalog = publish_start,
     .on_quarantine_end = publish_start,
-    .on_reload = publish_again,
+    .on_reload = on_reload,
     .on_member_closed = publish_rest_ends,
     .close = publish_close,
     .deinit = on_deinit,

@@ -11,35 +11,35 @@
 #ifndef GW_NODE_CONTROL_PUBLISH_TLS_CONTEXTS_H
 #define GW_NODE_CONTROL_PUBLISH_TLS_CONTEXTS_H
 
+#include "node/control/publish/tls_upstreams.h"
 #include "node/runtime_config/runtime_config.h"
-#include "pki/secret.h"
-
-#define TLS_CONTEXTS_FILE_MAX (1u << 20)
-
-struct tls_made;
 
 struct tls_contexts {
     struct compile_tls hooks;
-    struct secret_keys keys; /* for the next compile */
-    struct tls_made *made;   /* owned */
-    size_t count, capacity;
     struct tls_server *relay_serve; /* owned references: see relay_peers.h; NULL: none */
     struct tls_upstream *relay_dial;
-    int64_t correction_ms; /* the cluster's time minus this node's; 0 if they are close */
-    uint64_t round;        /* counts compiles */
+    /* private */
+    struct tls_certificates certificates;
+    struct tls_upstreams upstreams;
+    struct table listeners; /* by name */
+    uint64_t round;         /* counts compiles */
+    bool is_following;      /* this compile has called a hook */
+    atomic_bool checks_all;
     char keys_name[64];
+    uint64_t keys_version;
 };
 
 void tls_contexts_init(struct tls_contexts *maker);
 void tls_contexts_deinit(struct tls_contexts *maker);
-/* Call it before a compile, with the current keys. Frees the contexts that the last
- * compile did not use. */
+/* Call it before a compile, with the current keys. */
 void tls_contexts_begin(struct tls_contexts *maker, const struct secret_keys *keys);
+/* Makes the next compile check every file and retry what has failed. Any thread. */
+void tls_contexts_check_all(struct tls_contexts *maker);
 /* Sets the clock correction for internal certificates. A change makes them due. */
 void tls_contexts_correct_clock(struct tls_contexts *maker, int64_t correction_ms);
 /* Returns whether a file has changed or an internal certificate is due for renewal. Calls
  * stat() on each file, so it runs on the pool. */
-bool tls_contexts_is_stale(const struct tls_contexts *maker);
+bool tls_contexts_is_stale(struct tls_contexts *maker);
 /* Returns whether tls_contexts_is_stale() has anything to check. Does no I/O. */
 bool tls_contexts_may_be_stale(const struct tls_contexts *maker);
 

@@ -3,10 +3,9 @@
 
 #include "base/hash.h"
 
-const struct calendar_quota *calendar_quota_compile(struct arena *arena,
-                                                    struct table *zones,
+const struct calendar_quota *calendar_quota_in_zone(struct arena *arena,
                                                     const struct resource *consumer,
-                                                    struct error *warning)
+                                                    const struct time_zone *zone)
 {
     const struct consumer_quota *spec = consumer->consumer->quota;
     struct calendar_quota *quota = arena_zalloc(arena, sizeof *quota);
@@ -20,13 +19,22 @@ const struct calendar_quota *calendar_quota_compile(struct arena *arena,
     quota->period = (enum quota_period)spec->per;
     for (unsigned i = 0; i < CALENDAR_PERIODS; i++)
         quota->keys[i] = hash_stable_seeded(quota->name, i + 1);
-    quota->zone = table_get(zones, spec->time_zone);
-    if (quota->zone == NULL &&
-        time_zone_load(arena, spec->time_zone, &quota->zone, warning) == GW_OK &&
-        quota->zone != NULL &&
-        !table_put(zones, spec->time_zone, (void *)(uintptr_t)quota->zone))
-        return NULL;
+    quota->zone = zone;
     return quota;
+}
+
+const struct calendar_quota *calendar_quota_compile(struct arena *arena,
+                                                    struct table *zones,
+                                                    const struct resource *consumer,
+                                                    struct error *warning)
+{
+    const struct slice name = consumer->consumer->quota->time_zone;
+    const struct time_zone *zone = table_get(zones, name);
+
+    if (zone == NULL && time_zone_load(arena, name, &zone, warning) == GW_OK &&
+        zone != NULL && !table_put(zones, name, (void *)(uintptr_t)zone))
+        return NULL;
+    return calendar_quota_in_zone(arena, consumer, zone);
 }
 
 struct usage_rule calendar_quota_rule(const struct calendar_quota *quota,

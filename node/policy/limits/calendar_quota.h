@@ -27,6 +27,10 @@ const struct calendar_quota *calendar_quota_compile(struct arena *arena,
                                                     struct table *zones,
                                                     const struct resource *consumer,
                                                     struct error *warning);
+/* The same with a zone that is already loaded, which the quota borrows. */
+const struct calendar_quota *calendar_quota_in_zone(struct arena *arena,
+                                                    const struct resource *consumer,
+                                                    const struct time_zone *zone);
 /* The rule for the day or month that contains `wall_ms`. `rate.interval_ns` is its end. */
 struct usage_rule calendar_quota_rule(const struct calendar_quota *quota,
                                       enum quota_period period, uint64_t wall_ms);

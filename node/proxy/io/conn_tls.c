@@ -91,9 +91,12 @@ static long bio_control(BIO *bio, int command, long number, void *pointer)
 
 /* ---- per-worker state ---- */
 
-bool conn_tls_state_init(struct conn_tls_state *io)
+static void on_loaded(struct conn_tls_waiter *waiter);
+
+bool conn_tls_state_init(struct conn_tls_state *io, uv_loop_t *loop)
 {
     *io = (struct conn_tls_state){0};
+    conn_tls_loader_init(&io->loader, loop, on_loaded);
     list_init(&io->ends);
     io->plain = malloc(PLAIN_BYTES);
     io->send_vec = malloc(RECORD_BYTES);
@@ -262,6 +265,7 @@ void conn_tls_free(struct conn *conn)
     io->used_bytes -= tls->held.size;
     buffer_deinit(&tls->held);
     list_remove(&tls->waits);
+    conn_tls_loader_cancel(&io->loader, &tls->waiter);
     /* Otherwise OpenSSL invalidates the session, which others may share. */
     SSL_set_shutdown(tls->ssl, SSL_SENT_SHUTDOWN | SSL_RECEIVED_SHUTDOWN);
     SSL_free(tls->ssl);
@@ -303,6 +307,49 @@ static void handshake_failed(struct conn *conn, int error)
     report_handshake(conn, error);
 }
 
+/* Keeps the input that arrives while the handshake waits for a certificate. Reading goes
+ * on, so that a client that disconnects leaves the queue. */
+static void hold_input(struct conn *conn)
+{
+    struct conn_tls *tls = conn->tls;
+    const struct slice input = tls->input;
+
+    tls->input = (struct slice){NULL, 0};
+    if (input.size == 0)
+        return;
+    if (buffer_append_slice(&tls->held, input)) {
+        tls->io->used_bytes += input.size;
+        return;
+    }
+    tls->failure = "too much data before the server's hello";
+    handshake_failed(conn, UV_EPROTO);
+}
+
+static void wait_for_certificate(struct conn *conn)
+{
+    struct conn_tls *tls = conn->tls;
+
+    buffer_init(&tls->held, CONN_TLS_READ_BYTES);
+    if (conn_tls_loader_wait(&tls->io->loader, &tls->waiter, tls->ssl)) {
+        hold_input(conn);
+        return;
+    }
+    tls->failure = "too many handshakes wait for a certificate";
+    handshake_failed(conn, UV_ENOBUFS);
+}
+
+static void on_loaded(struct conn_tls_waiter *waiter)
+{
+    struct conn_tls *tls = container_of(waiter, struct conn_tls, waiter);
+    struct buffer held = tls->held;
+
+    buffer_init(&tls->held, 0);
+    tls->io->used_bytes -= held.size;
+    if (tls->conn->is_open)
+        conn_tls_received(tls->conn, buffer_slice(&held), 0);
+    buffer_deinit(&held);
+}
+
 /* Continues the handshake. Returns true if it is complete and the connection is open. */
 static bool handshake(struct conn *conn)
 {
@@ -313,6 +360,11 @@ static bool handshake(struct conn *conn)
     tls_alloc_cache_use(was_caching);
     int why = rc == 1 ? SSL_ERROR_NONE : SSL_get_error(tls->ssl, rc);
 
+    if (why == SSL_ERROR_WANT_CLIENT_HELLO_CB) {
+        flush(tls, NULL); /* the output buffer is shared with other connections */
+        wait_for_certificate(conn);
+        return false;
+    }
     if (why != SSL_ERROR_NONE && why != SSL_ERROR_WANT_READ) {
         tls->failure = take_failure(tls->ssl);
         flush(tls, NULL); /* the alert */
@@ -336,6 +388,8 @@ static bool handshake(struct conn *conn)
     tls->is_secured = true;
     if (tls->is_client)
         allow_late_handshakes(tls);
+    else
+        tls_server_end_handshake(tls->ssl);
     tls->io->used_bytes -= CONN_TLS_HANDSHAKE_BYTES - CONN_TLS_REST_BYTES;
     report_handshake(conn, 0);
     return conn->is_open;
@@ -439,6 +493,10 @@ void conn_tls_received(struct conn *conn, struct slice data, int error)
     if (tls->is_broken || tls->is_ended)
         return;
     tls->input = data;
+    if (tls->waiter.session != NULL) {
+        hold_input(conn);
+        return;
+    }
     if (tls->is_secured || handshake(conn)) {
         if (tls->input.size > 0 || SSL_has_pending(tls->ssl) != 0)
             decrypt(conn);

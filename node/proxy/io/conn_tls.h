@@ -11,6 +11,7 @@
 #define GW_NODE_PROXY_IO_CONN_TLS_H
 
 #include "node/proxy/io/conn.h"
+#include "node/proxy/io/conn_tls_load.h"
 
 #include "base/buffer.h"
 #include "base/list.h"
@@ -32,14 +33,15 @@ struct conn_tls_state {
     char *out;      /* records to be written */
     size_t out_size;
     BIO_METHOD *method;
-    struct list_link ends;      /* connections with a UV_EOF to deliver */
+    struct list_link ends; /* connections with a UV_EOF to deliver */
+    struct conn_tls_loader loader;
     struct conn_tls *free;      /* kept for the next connections */
     size_t used_bytes;          /* by all its connections */
     uint64_t handshakes_failed; /* for tests */
 };
 
-/* False: out of memory. */
-bool conn_tls_state_init(struct conn_tls_state *io);
+/* `loop` need not be initialised yet. False: out of memory. */
+bool conn_tls_state_init(struct conn_tls_state *io, uv_loop_t *loop);
 /* Call it after all its connections are closed. */
 void conn_tls_state_deinit(struct conn_tls_state *io);
 /* Delivers pending EOFs. Call it before the loop sleeps. */
@@ -94,10 +96,11 @@ struct conn_tls {
     struct conn *conn;
     struct conn_tls_state *io;
     struct conn_tls *next_free;
-    struct list_link waits;   /* in io->ends */
-    struct slice input;       /* read, not yet taken by OpenSSL */
-    const char *failure;      /* static */
-    struct buffer held;       /* plaintext that waits for a renegotiation to end */
+    struct list_link waits;        /* in io->ends */
+    struct conn_tls_waiter waiter; /* for its certificate */
+    struct slice input;            /* read, not yet taken by OpenSSL */
+    const char *failure;           /* static */
+    struct buffer held;       /* output during a renegotiation, or input during a load */
     unsigned late_handshakes; /* started by the upstream since the last send */
     bool has_late_handshake;
     bool is_client;

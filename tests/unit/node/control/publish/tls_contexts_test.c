@@ -14,7 +14,7 @@
 static struct catalog catalog;
 static struct tls_contexts maker;
 static struct error err;
-static X509 *made[2];
+static X509 *made[3];
 
 static int begin(void **state)
 {
@@ -29,8 +29,10 @@ static int end(void **state)
     (void)state;
     tls_contexts_deinit(&maker);
     catalog_deinit(&catalog);
-    certificate_free(made[0]);
-    certificate_free(made[1]);
+    for (unsigned i = 0; i < 3; i++) {
+        certificate_free(made[i]);
+        made[i] = NULL;
+    }
     return 0;
 }
 
@@ -53,6 +55,7 @@ static void put_certificate(unsigned n, const char *one, const char *two, const 
     struct buffer text, pem;
     EVP_PKEY *key;
 
+    certificate_free(made[n]);
     assert_int_equal(key_generate(&key, &err), GW_OK);
     assert_int_equal(certificate_self_signed(key, &(struct certificate_names){names, 2}, 30,
                                              time_wall_ms(), &made[n], &err),
@@ -141,7 +144,6 @@ static void an_internal_certificate_is_issued_for_its_lifetime(void **state)
     uint64_t until_ms = 0;
 
     (void)state;
-    made[0] = made[1] = NULL;
     put_object(&catalog, GW "kind: Certificate\nmetadata: {name: c}\n"
                             "spec: {hosts: [a.example], internal: {lifetime: 2h}}\n");
     change_init(&change);
@@ -162,6 +164,131 @@ static void an_internal_certificate_is_issued_for_its_lifetime(void **state)
     assert_false(tls_contexts_is_stale(&maker));
 }
 
+/* Compiles Listener l, and returns how many Certificates that has read. */
+static uint64_t serve_listener(bool succeeds)
+{
+    const uint64_t before = tls_credential_counts().created;
+    struct tls_server *serve = NULL;
+
+    tls_contexts_begin(&maker, &(struct secret_keys){0});
+    assert_int_equal(maker.hooks.serve(maker.hooks.owner, &catalog,
+                                       catalog_any(&catalog, KIND_LISTENER), &serve,
+                                       &err) == GW_OK,
+                     succeeds);
+    maker.hooks.unserve(serve);
+    return tls_credential_counts().created - before;
+}
+
+#define LISTENER(list)                                                    \
+    GW "kind: Listener\nmetadata: {name: l}\nspec: {bind: ':8443', tls: " \
+       "{certificates: " list "}}\n"
+
+static void a_change_reads_only_the_certificate_that_it_concerns(void **state)
+{
+    (void)state;
+    put_certificate(0, "a.example", "b.example", "");
+    put_certificate(1, "c.example", "d.example", "");
+    put_certificate(2, "e.example", "f.example", "");
+    put_object(&catalog, LISTENER("[c0, c1]"));
+    assert_int_equal(serve_listener(true), 2);
+    assert_int_equal(serve_listener(true), 0);
+    assert_false(tls_contexts_may_be_stale(&maker));
+    put_object(&catalog, LISTENER("[c2, c0, c1]"));
+    assert_int_equal(serve_listener(true), 1);
+    put_certificate(1, "c.example", "g.example", "");
+    assert_int_equal(serve_listener(true), 1);
+    assert_int_equal(shown_for("g.example"), 1);
+    assert_int_equal(shown_for("d.example"), 0);
+}
+
+static void an_unusable_replacement_fails_the_listener_until_it_is_fixed(void **state)
+{
+    (void)state;
+    put_certificate(0, "a.example", "b.example", "");
+    put_certificate(1, "c.example", "d.example", "");
+    put_object(&catalog, LISTENER("[c0, c1]"));
+    serve_listener(true);
+    put_object(&catalog,
+               GW "kind: Certificate\nmetadata: {name: c1}\nspec: {chain: "
+                  "{nodeFile: /missing/c.pem}, key: {nodeFile: /missing/c.key}}\n");
+    serve_listener(false);
+    serve_listener(false);
+    assert_non_null(strstr(err.text, "certificate 'c1': chain"));
+    put_certificate(1, "c.example", "d.example", "");
+    assert_int_equal(serve_listener(true), 1);
+}
+
+static struct tls_upstream *upstream_of(const char *name, const char *tls)
+{
+    struct tls_upstream *upstream = NULL;
+    char text[256];
+
+    snprintf(text, sizeof text,
+             GW "kind: Service\nmetadata: {name: %s}\nspec: {endpoints: [{name: e, "
+                "address: '127.0.0.1:1'}], tls: {%s}}\n",
+             name, tls);
+    put_object(&catalog, text);
+    const struct resource *service =
+        catalog_get(&catalog, KIND_SERVICE, slice_from_string(name));
+    assert_int_equal(maker.hooks.dial(maker.hooks.owner, &catalog, service->name,
+                                      service->service, &upstream, &err),
+                     GW_OK);
+    assert_null(tls_upstream_failure(upstream));
+    return upstream;
+}
+
+static const SSL_CTX *context_of(struct tls_upstream *upstream)
+{
+    SSL *session = tls_upstream_session(upstream, SLICE("a.example"));
+    const SSL_CTX *context = SSL_get_SSL_CTX(session);
+
+    SSL_free(session);
+    return context;
+}
+
+static uint64_t begin_compile(void)
+{
+    tls_contexts_begin(&maker, &(struct secret_keys){0});
+    return maker.hooks.dial_version(maker.hooks.owner, &catalog);
+}
+
+static void services_with_equal_settings_share_a_context(void **state)
+{
+    (void)state;
+    begin_compile();
+    struct tls_upstream *all[] = {upstream_of("a", "verify: none"),
+                                  upstream_of("b", "verify: none"),
+                                  upstream_of("c", "verify: none, sni: c.example"),
+                                  upstream_of("d", "verify: none, minVersion: '1.3'")};
+    assert_ptr_equal(all[0], all[1]);
+    assert_ptr_equal(context_of(all[2]), context_of(all[0]));
+    assert_int_not_equal(tls_upstream_key(all[2]), tls_upstream_key(all[0]));
+    assert_ptr_not_equal(context_of(all[3]), context_of(all[0]));
+    for (unsigned i = 0; i < 4; i++)
+        tls_upstream_unref(all[i]);
+}
+
+static void only_its_own_client_certificate_changes_the_context_of_a_service(void **state)
+{
+    const char *tls = "verify: none, sni: a.example, clientCertificate: c0";
+
+    (void)state;
+    put_certificate(0, "a.example", "b.example", "");
+    const uint64_t version = begin_compile();
+    struct tls_upstream *first = upstream_of("a", tls);
+    put_certificate(1, "c.example", "d.example", "");
+    assert_int_equal(begin_compile(), version);
+    struct tls_upstream *same = upstream_of("a", tls);
+    assert_ptr_equal(same, first);
+    put_certificate(0, "a.example", "b.example", "");
+    assert_int_not_equal(begin_compile(), version);
+    struct tls_upstream *renewed = upstream_of("a", tls);
+    assert_int_not_equal(tls_upstream_key(renewed), tls_upstream_key(first));
+    tls_upstream_unref(first);
+    tls_upstream_unref(same);
+    tls_upstream_unref(renewed);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -170,6 +297,14 @@ int main(void)
         cmocka_unit_test_setup_teardown(with_hosts_it_is_shown_for_those_alone, begin, end),
         cmocka_unit_test_setup_teardown(an_internal_certificate_is_issued_for_its_lifetime,
                                         begin, end),
+        cmocka_unit_test_setup_teardown(
+            a_change_reads_only_the_certificate_that_it_concerns, begin, end),
+        cmocka_unit_test_setup_teardown(
+            an_unusable_replacement_fails_the_listener_until_it_is_fixed, begin, end),
+        cmocka_unit_test_setup_teardown(services_with_equal_settings_share_a_context, begin,
+                                        end),
+        cmocka_unit_test_setup_teardown(
+            only_its_own_client_certificate_changes_the_context_of_a_service, begin, end),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -182,7 +182,7 @@ static int set_up(void **state)
     buffer_pool_init(&blocks);
     assert_true(io_batch_init(&flows, &blocks, NULL, backend_ring()));
     assert_int_equal(io_batch_open(&flows, &loop), 0);
-    assert_true(conn_tls_state_init(&io));
+    assert_true(conn_tls_state_init(&io, &loop));
     server = client = (struct end){0};
     return 0;
 }

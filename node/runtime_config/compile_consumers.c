@@ -1,6 +1,6 @@
-/* Compiles authentication and authorization: Consumers, JWT key sets and each route's
- * checks. Only the gateway may write an identity header, so the client's own is removed on
- * every route, even on routes without authentication. */
+/* Compiles Consumers and JWT key sets. No plan refers to either: a request finds them
+ * through its runtime config. */
+#include "node/runtime_config/lookup.h"
 #include "node/runtime_config/runtime_config_internal.h"
 
 static void warn_consumers(void *context, const char *text)
@@ -10,28 +10,23 @@ static void warn_consumers(void *context, const char *text)
 
 enum result compile_consumers(struct compile *compile, struct error *err)
 {
+    const struct runtime_config *previous = compile->previous;
+    struct runtime_config *runtime = compile->runtime;
+    const struct consumers_options options = {
+        .no_quorum_ms = compile->options->no_quorum_ms,
+        /* SIGHUP compiles the same revision again. */
+        .rereads_zones = previous != NULL && previous->revision == runtime->revision};
+
+    runtime->consumers = previous == NULL
+                             ? consumers_new(NULL, NULL, compile->catalog, &options)
+                             : consumers_new(previous->consumers, &previous->catalog,
+                                             compile->catalog, &options);
+    if (runtime->consumers == NULL)
+        return error_set(err, GW_NO_MEMORY, "compile consumers");
+    runtime->settings.has_calendar_quotas = consumers_have_quotas(runtime->consumers);
     compile->subject = SLICE("Consumer");
-    compile->consumers =
-        consumers_build(&compile->runtime->arena, compile->catalog,
-                        compile->options->no_quorum_ms, warn_consumers, compile);
-    return compile->consumers != NULL ? GW_OK
-                                      : error_set(err, GW_NO_MEMORY, "compile consumers");
-}
-
-enum result compile_open(void *context, const struct resource *resource, const char *path,
-                         const struct blob *blob, struct slice *ret_content,
-                         struct error *err)
-{
-    const struct compile *compile = context;
-    const struct compile_files *files = compile->options->files;
-
-    if (blob->form == BLOB_INLINE) {
-        *ret_content = blob->value;
-        return GW_OK;
-    }
-    return files == NULL
-               ? error_set(err, GW_NOT_FOUND, "this node cannot read files")
-               : files->open(files->owner, resource, path, blob, ret_content, err);
+    consumers_each_warning(runtime->consumers, WARNINGS_MAX_KEPT, warn_consumers, compile);
+    return GW_OK;
 }
 
 static void find_keys(struct compile *compile, const struct resource *resource,
@@ -54,6 +49,23 @@ static void find_keys(struct compile *compile, const struct resource *resource,
         return;
     set->jwks = NULL;
     compile_warn(compile, "no keys, so all tokens are rejected: %s", err.text);
+}
+
+/* Keys that are part of an unchanged resource are not parsed again. That also keeps the
+ * workers' caches of verified tokens valid. */
+static bool reuse_keys(const struct compile *compile, const struct resource *resource,
+                       struct key_set *set)
+{
+    const struct runtime_config *previous = compile->previous;
+    const struct blob *own = &resource->jwks->keys;
+
+    if (previous == NULL || (own->form != BLOB_INLINE && own->form != BLOB_SEALED) ||
+        catalog_get(&previous->catalog, KIND_JWKS, resource->name) != resource)
+        return false;
+    struct jwks *jwks = lookup_key_set(previous, resource->name)->jwks;
+    if (jwks != NULL)
+        set->jwks = jwks_ref(jwks);
+    return jwks != NULL;
 }
 
 enum result compile_key_sets(struct compile *compile, struct error *err)
@@ -80,7 +92,8 @@ enum result compile_key_sets(struct compile *compile, struct error *err)
             set->algorithms |= 1u << jwt_algorithm_of(spec->algorithms.items[i]);
         if (set->name.data == NULL || set->issuer.data == NULL)
             return error_set(err, GW_NO_MEMORY, "compile keys");
-        find_keys(compile, resource, set);
+        if (!reuse_keys(compile, resource, set))
+            find_keys(compile, resource, set);
     }
     return GW_OK;
 }
