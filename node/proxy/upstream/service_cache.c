@@ -285,8 +285,7 @@ static void add_new(void *context, const struct target_service *before,
     const struct service_live *live = table_get(&worker->pool.services, after->name);
     if (live != NULL && live->refs > 0)
         add(worker, after, before == NULL ? 0 : time_monotonic_us());
-    else if (worker->pool.service_cache.size < SERVICE_CACHE_SIZE_MAX &&
-             has_host_names(after))
+    else if (has_host_names(after))
         add(worker, after, 0);
 }
 
@@ -319,7 +318,9 @@ static bool is_in_use(const struct worker_config_service *entry, uint64_t now_us
         return true;
     for (uint32_t i = 0; i < entry->endpoint_count; i++) {
         const struct endpoint *endpoint = entry->endpoints[i];
-        if (endpoint->open_count > 0 || endpoint->reconnect.is_active ||
+        /* A resolver keeps the addresses that outlast an outage of the DNS server. */
+        if (endpoint->open_count > 0 || endpoint->resolver != NULL ||
+            endpoint->reconnect.is_active ||
             endpoint_live_share(&endpoint->live, now_us, entry->target->slow_for_ms, 0) <
                 ENDPOINT_SHARE_ALL)
             return true;

@@ -2,8 +2,9 @@
  * the worker's connection pool, and is created on first use.
  *
  * Above SERVICE_CACHE_SIZE_MAX, a sweep drops the entries that were unused for the longest
- * time. It never drops one with requests, connections or a slow start, so the cache may
- * exceed its bound, and no request fails because of it. The worker's thread only. */
+ * time. It never drops one with requests, connections, a slow start or a host name, so the
+ * cache may exceed its bound, and no request fails because of it. The worker's thread only.
+ */
 #ifndef GW_NODE_PROXY_UPSTREAM_SERVICE_CACHE_H
 #define GW_NODE_PROXY_UPSTREAM_SERVICE_CACHE_H
 

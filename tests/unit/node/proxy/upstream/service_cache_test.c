@@ -85,14 +85,16 @@ static const char *large_name(unsigned number)
     return name;
 }
 
-/* The two oldest entries have a request and an idle connection. The upstream closes the
- * connections of all others. */
+/* The three oldest entries have a host name, a request and an idle connection. The upstream
+ * closes the connections of all others. */
 static void only_services_without_requests_and_connections_are_dropped(void **state)
 {
     struct visitor waiting;
 
     (void)state;
     begin_yaml();
+    buffer_printf(&yaml, "---\napiVersion: gw/v1\nkind: Service\nmetadata: {name: named}\n"
+                         "spec: {endpoints: [{name: first, address: \"localhost:1\"}]}\n");
     add_service("busy", "drain: 0s", &two, NULL, 0);
     add_service("connected", "drain: 0s", &two, NULL, 0);
     for (unsigned i = 0; i < LARGE_SERVICES; i++)
