@@ -78,17 +78,15 @@ static unsigned serve(struct io_batch *io, struct conn **conns, unsigned count)
     for (unsigned i = 0; i < count; i++)
         if (reads[i].result <= 0)
             conn_has_read(conns[i], reads[i]);
-    /* One HTTP/2 read brings many requests. Sending between two connections keeps room for
-     * those of the next. */
-    for (unsigned i = 0; i < count;) {
-        io->is_gathering = true;
-        io->now_us = 0;
-        for (; i < count && io->put_off_count <= CONN_PUT_OFF / 2; i++)
-            if (reads[i].result > 0)
-                conn_has_read(conns[i], reads[i]);
-        io->is_gathering = false;
-        send_all(io);
-    }
+    /* Deferred messages wait until all reads are delivered. An upstream connection relies
+     * on that to recognize data that it received before its request was sent. */
+    io->is_gathering = true;
+    io->now_us = 0;
+    for (unsigned i = 0; i < count; i++)
+        if (reads[i].result > 0)
+            conn_has_read(conns[i], reads[i]);
+    io->is_gathering = false;
+    send_all(io);
     return count;
 }
 

@@ -25,8 +25,8 @@
 #define CONN_READ_BYTES ((size_t)64 << 10)
 /* Connections per batch. The first message is delayed by the work of this many requests. */
 #define CONN_BATCH 32u
-/* The most messages that are deferred at a time: one HTTP/2 read brings many requests.
- * Further messages of the same read are sent at once. */
+/* Deferred messages per batch: one HTTP/2 read brings many requests. Further messages are
+ * sent at once. */
 #define CONN_PUT_OFF 64u
 /* Each turn serves CONN_LANE_LEAST connections of the slow lane. It serves one more for
  * every CONN_LANE_OTHERS served outside it, so that a busy worker does not starve it; one

@@ -154,25 +154,27 @@ static void more_than_a_batch_holds_get_their_own_bytes(void **state)
 /* As an HTTP/2 read does, sends a message on each of many other connections. */
 static void fan_out(void)
 {
-    for (unsigned i = 0; i < CONN_PUT_OFF / 2; i++) {
-        struct pair *pair = &pairs[CONN_BATCH + (pairs[1].told_at != 0) * CONN_BATCH + i];
+    for (unsigned i = CONN_BATCH; i < CONN_BATCH + CONN_PUT_OFF - 2; i++) {
         uv_buf_t buf = conn_buf(SLICE("x"));
-        pair->result = conn_send_whole(&pair->conn, &buf, 1, NULL);
+        pairs[i].result = conn_send_whole(&pairs[i].conn, &buf, 1, NULL);
     }
 }
 
-static void reads_that_bring_many_messages_have_all_of_them_deferred(void **state)
+static void assert_nothing_was_sent(void)
+{
+    assert_int_equal(pairs[CONN_BATCH].result, CONN_QUEUED);
+    assert_int_equal(unread_at(pairs[CONN_BATCH].far), 0);
+}
+
+static void deferred_messages_wait_until_all_reads_are_delivered(void **state)
 {
     (void)state;
-    for (unsigned i = 0; i < 2; i++) {
-        pairs[i].then = fan_out;
-        say(i, 100);
-    }
+    pairs[0].then = fan_out;
+    pairs[1].then = assert_nothing_was_sent;
+    say(0, 100);
+    say(1, 100);
     turn();
-    for (unsigned i = CONN_BATCH; i < 3 * CONN_BATCH; i++) {
-        assert_int_equal(pairs[i].result, CONN_QUEUED);
-        assert_int_equal(unread_at(pairs[i].far), 1);
-    }
+    assert_int_equal(unread_at(pairs[CONN_BATCH].far), 1);
     assert_echo(0, 100);
     assert_echo(1, 100);
 }
@@ -352,7 +354,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(all_are_read_then_told_then_sent_in_one_turn),
         TEST(more_than_a_batch_holds_get_their_own_bytes),
-        TEST(reads_that_bring_many_messages_have_all_of_them_deferred),
+        TEST(deferred_messages_wait_until_all_reads_are_delivered),
         TEST(who_is_closed_within_a_batch_hears_no_more),
         TEST(ends_are_told_before_requests),
         TEST(nothing_overtakes_what_is_put_off),
