@@ -60,6 +60,7 @@ static enum result compile_redirects(struct compile *compile,
         return err->code;
     *policy = *base.policy;
     policy->auth = NULL;
+    policy->anomaly = NULL; /* it applies to Routes only */
     base.policy = policy;
     base.path_pattern = SLICE("/*");
     if (compile_filters(compile, &base, &effective, &base.filters, err) != GW_OK)
