@@ -4,6 +4,7 @@
 
 #include "pki/certificate.h"
 #include "pki/key.h"
+#include "tests/unit/net/tls/credentials.h"
 #include "tests/unit/node/proxy/backend.h"
 #include "tests/unit/node/proxy/visitor.h"
 
@@ -341,6 +342,64 @@ static void both_sides_see_plaintext_only(void **state)
     assert_true(has_text(&client, "answer"));
     assert_int_equal(server.reads, 1);
     assert_int_equal(blocks.allocated, 0);
+}
+
+/* Leaves the server's handshake waiting for a certificate. The loop has not run since. */
+static void pause_for_certificate(struct peer *peer)
+{
+    EVP_PKEY *key = EVP_EC_gen("P-256");
+    struct tls_credential *credentials[] = {credential_of(key, "default.example", NULL, 0),
+                                            credential_of(key, "cold.example", NULL, 0)};
+    struct tls_server *listener = NULL;
+    struct error err = ERROR_NONE;
+    char hello[4096];
+
+    assert_int_equal(tls_server_derive(NULL, &(struct tls_server_config){0}, credentials, 2,
+                                       &listener, &err),
+                     GW_OK);
+    peer_open(peer, TLS1_3_VERSION);
+    open_end(&server);
+    assert_true(conn_secure_server(&server.conn, &io, tls_server_session(listener)));
+    conn_adopt(&server.conn, accept4(listen_fd, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC));
+    assert_true(conn_read(&server.conn));
+    tls_server_unref(listener);
+    tls_credential_unref(credentials[0]);
+    tls_credential_unref(credentials[1]);
+    key_free(key);
+    SSL_set_tlsext_host_name(peer->ssl, "cold.example");
+    SSL_do_handshake(peer->ssl);
+    const int size = BIO_read(peer->out, hello, sizeof hello);
+    conn_tls_received(&server.conn, slice_of(hello, (size_t)size), 0);
+    assert_int_equal(io.loader.queue_count, 1);
+}
+
+static void input_during_the_load_of_a_certificate_is_kept(void **state)
+{
+    const char change_cipher_spec[] = {20, 3, 3, 0, 1, 1};
+    struct peer peer;
+
+    (void)state;
+    pause_for_certificate(&peer);
+    conn_tls_received(&server.conn, slice_of(change_cipher_spec, 3), 0);
+    write_all(peer.fd, change_cipher_spec + 3, 3);
+    peer_shake(&peer, 4096);
+    assert_true(conn_tls_covers(&server.conn, SLICE("cold.example")));
+    peer_close(&peer);
+}
+
+static void a_connection_may_close_during_the_load_of_a_certificate(void **state)
+{
+    struct peer peer;
+
+    (void)state;
+    pause_for_certificate(&peer);
+    conn_tls_received(&server.conn, SLICE("held"), 0);
+    conn_close(&server.conn);
+    until(server.closed == 1 && !io.loader.is_running);
+    assert_int_equal(server.secured, 0);
+    assert_int_equal(io.loader.queue_count, 0);
+    assert_int_equal(io.used_bytes, 0);
+    peer_close(&peer);
 }
 
 static void what_was_agreed_on_is_known(void **state)
@@ -856,6 +915,8 @@ int main(void)
 #define STORY(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
     const struct CMUnitTest tests[] = {
         STORY(both_sides_see_plaintext_only),
+        STORY(input_during_the_load_of_a_certificate_is_kept),
+        STORY(a_connection_may_close_during_the_load_of_a_certificate),
         STORY(what_was_agreed_on_is_known),
         STORY(many_pieces_become_one_record),
         STORY(large_bodies_go_both_ways_under_back_pressure),
