@@ -2,6 +2,7 @@
  * counters, and rates come from the difference between two polls. Routes and services are
  * summed over the nodes that respond. Latencies are interpolated within histogram buckets,
  * which limits their precision. */
+#include "base/cluster/cluster_size.h"
 #include "base/table.h"
 #include "cli/core/client.h"
 #include "cli/core/output.h"
@@ -11,7 +12,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#define NODES_MAX 32 /* the most that a cluster has */
+#define NODES_MAX CLUSTER_MEMBERS_MAX
 #define SHOWN     10 /* the busiest routes and services */
 #define BUCKETS   14
 #define ONCE_US   1000000

@@ -4,9 +4,10 @@
 #ifndef GW_CLI_OFFLINE_RECOVER_H
 #define GW_CLI_OFFLINE_RECOVER_H
 
+#include "base/cluster/cluster_size.h"
 #include "base/error.h"
 
-#define RECOVER_MEMBERS 64
+#define RECOVER_MEMBERS CLUSTER_MEMBERS_MAX
 
 struct recover_member {
     uint64_t id;

@@ -3,11 +3,12 @@
 #ifndef GW_CLI_OFFLINE_SNAPSHOT_H
 #define GW_CLI_OFFLINE_SNAPSHOT_H
 
+#include "base/cluster/cluster_size.h"
 #include "node/setup/offline.h"
 #include "pki/seal.h"
 
 #define SNAPSHOT_KINDS   24
-#define SNAPSHOT_MEMBERS 64
+#define SNAPSHOT_MEMBERS CLUSTER_MEMBERS_MAX
 
 struct snapshot_kind {
     char name[32]; /* "route"; internal records are not counted */

@@ -16,7 +16,8 @@ static void take_nodes(struct control *control, const struct nodes *nodes)
     const bool was_witness = control_is_witness(control);
     char region[64], zone[64];
 
-    control->nodes = *nodes;
+    memcpy(&control->nodes, nodes,
+           offsetof(struct nodes, items) + nodes->count * sizeof *nodes->items);
     if (!has_changed)
         return;
     memcpy(region, control->region, sizeof region);

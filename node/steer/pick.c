@@ -1,5 +1,5 @@
-/* Orders the regions first, then the nodes of each. With at most 32 nodes, a selection sort
- * is cheap enough for every query. */
+/* Orders the regions first, then the nodes of each. An answer has few records, so a
+ * selection sort is cheap enough for every query. */
 #include "node/steer/pick.h"
 
 enum standing { STANDING_POOR, STANDING_LAST, STANDING_GOOD };

@@ -17,10 +17,11 @@
 #ifndef GW_NODE_STEER_PICK_H
 #define GW_NODE_STEER_PICK_H
 
+#include "base/cluster/cluster_size.h"
 #include "base/rng.h"
 #include "node/steer/config.h"
 
-#define NODE_TABLE_NODES     32
+#define NODE_TABLE_NODES     CLUSTER_MEMBERS_MAX
 #define NODE_TABLE_ADDRESSES 4  /* of a node, of each family */
 #define NODE_TABLE_PORTS     64 /* listeners of a node that have SRV records */
 
@@ -56,7 +57,16 @@ struct node_table {
     struct node_table_node nodes[NODE_TABLE_NODES];
 };
 
+/* The bytes of a table that are in use. The whole table has a megabyte. */
+static inline size_t node_table_size(const struct node_table *node_table)
+{
+    return offsetof(struct node_table, nodes) +
+           node_table->count * sizeof node_table->nodes[0];
+}
+
 enum pick_for { PICK_IP4, PICK_IP6, PICK_PORT };
+
+_Static_assert(NODE_TABLE_NODES <= UINT8_MAX, "a pick has one byte for its node");
 
 struct pick {
     uint8_t node;      /* index in the node table */

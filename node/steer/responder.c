@@ -17,8 +17,8 @@ struct responder_mail {
     struct mail mail;
     enum { MAIL_STEER_CONFIG, MAIL_NODE_TABLE, MAIL_STOP } type;
     struct steer_config *steer_config; /* owned */
-    struct node_table node_table;
     char line[RESPONDER_LINE + 1];
+    struct node_table node_table; /* last: only the part in use is initialized */
 };
 
 /* ---- its thread ---- */
@@ -62,7 +62,8 @@ static void deliver(struct mail *mail, void *owner)
         responder->steer_config = message->steer_config;
         break;
     case MAIL_NODE_TABLE:
-        responder->node_table = message->node_table;
+        memcpy(&responder->node_table, &message->node_table,
+               node_table_size(&message->node_table));
         memcpy(responder->line, message->line, sizeof responder->line);
         break;
     case MAIL_STOP:
@@ -152,7 +153,8 @@ enum result responder_open(const struct responder_options *options,
     list_init(&responder->agents.all);
     responder->steer_config = options->steer_config;
     if (options->node_table != NULL)
-        responder->node_table = *options->node_table;
+        memcpy(&responder->node_table, options->node_table,
+               node_table_size(options->node_table));
     snprintf(responder->line, sizeof responder->line, "%.*s\n", RESPONDER_LINE - 1,
              is_given(options->line) ? options->line : "down");
     uv_timer_init(&responder->loop, &responder->timer);
@@ -214,12 +216,13 @@ bool responder_set_steer_config(struct responder *responder,
 bool responder_set_node_table(struct responder *responder,
                               const struct node_table *node_table, const char *line)
 {
-    struct responder_mail *message = calloc(1, sizeof *message);
+    struct responder_mail *message = malloc(sizeof *message);
 
     if (message == NULL)
         return false;
+    memset(message, 0, offsetof(struct responder_mail, node_table));
     message->type = MAIL_NODE_TABLE;
-    message->node_table = *node_table;
+    memcpy(&message->node_table, node_table, node_table_size(node_table));
     snprintf(message->line, sizeof message->line, "%.*s\n", RESPONDER_LINE - 1, line);
     return post(responder, message);
 }

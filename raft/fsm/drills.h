@@ -22,7 +22,7 @@
 #define DRILL_MARK_BYTES 512 /* a bit for each mark */
 #define DRILL_MARKS_MAX  (8u * DRILL_MARK_BYTES)
 
-#define DRILL_FAULTS_MAX  256 /* the links between two halves of the largest cluster */
+#define DRILL_FAULTS_MAX  256 /* the links between two halves of a cluster of 32 */
 #define DRILL_FAULTS_FEW  16  /* the most that versions before DRILL_MANY_FORMAT decode */
 #define DRILL_MANY_FORMAT 6
 /* How many faults a drill may have under this stored format. */

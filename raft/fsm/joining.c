@@ -1,5 +1,6 @@
 #include "raft/fsm/joining.h"
 
+#include "store/format.h"
 #include "store/records.h"
 
 /* Refusal and event texts in this file are replicated state: see raft/fsm/refusal.h. */
@@ -29,6 +30,7 @@ enum result joining_check(struct txn *txn, const struct joining_request *wish,
     char key[TOKEN_ID_LIMIT + 8];
     struct record record;
     size_t nodes = 0;
+    uint64_t format = 0;
     enum result result = record_get(txn, token_record_key(wish->token, key), &record);
 
     *ret_code = GW_UNAUTHORISED;
@@ -43,10 +45,15 @@ enum result joining_check(struct txn *txn, const struct joining_request *wish,
     if (*ret_why != NULL)
         return GW_OK;
     result = record_count(txn, NODE_PREFIX, &nodes);
+    if (result == GW_OK)
+        result = format_get(txn, &format);
     if (result != GW_OK)
         return result;
     *ret_code = GW_OK;
-    if (nodes - wish->replaces >= NODES_LIMIT) {
+    if (format < CLUSTER_LARGE_FORMAT && nodes - wish->replaces >= CLUSTER_SMALL_MAX) {
+        *ret_code = GW_CONFLICT;
+        *ret_why = JOINING_SMALL_CLUSTER_FULL;
+    } else if (nodes - wish->replaces >= NODES_LIMIT) {
         *ret_code = GW_CONFLICT;
         *ret_why = "the cluster has " NODES_AT_MOST
                    " nodes, the most there can be; run gwctl cluster remove";

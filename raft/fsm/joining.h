@@ -9,6 +9,10 @@
 #include "raft/fsm/node_record.h"
 #include "store/env.h"
 
+/* The refusal below CLUSTER_LARGE_FORMAT. Older programs store the same text. */
+#define JOINING_SMALL_CLUSTER_FULL \
+    "the cluster has 32 nodes, the most there can be; run gwctl cluster remove"
+
 struct joining_request {
     struct slice token, hash; /* TOKEN_HASH_SIZE */
     uint64_t wall_ms;

@@ -14,12 +14,13 @@
 #define GW_RAFT_FSM_NODE_RECORD_H
 
 #include "base/buffer.h"
+#include "base/cluster/cluster_size.h"
 
 #define NODE_NAME_LIMIT    63
 #define NODE_ADDRESS_LIMIT 271
 #define TOKEN_ID_LIMIT     64
 #define TOKEN_HASH_SIZE    32
-#define NODES_LIMIT        32 /* in a cluster */
+#define NODES_LIMIT        CLUSTER_MEMBERS_MAX
 #define NODE_KEY_SIZE      32 /* "_holding/18446744073709551615" and NUL */
 
 #define CLUSTER_KEY   SLICE("_cluster")

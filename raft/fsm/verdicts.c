@@ -3,7 +3,7 @@
  *
  * The eligible voters are looked up rather than taken from the entry, so a leader with a
  * stale view cannot open a breaker with votes of removed nodes or of another region. This
- * costs a scan of at most 32 nodes per entry. */
+ * costs a scan of the nodes per entry. */
 #include "raft/fsm/verdicts.h"
 
 #include "base/injected_bug.h"

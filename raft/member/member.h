@@ -74,7 +74,10 @@ void member_request_deinit(struct member_request *call);
 
 struct member_peer {
     uint64_t id;
-    bool connected;   /* its consensus link is open */
+    bool connected; /* its consensus link is open */
+    /* Both nodes are standbys of a large cluster. `connected` and `seen_ms` are then what
+     * the voters report, and the figures in `status` can be ten seconds old. */
+    bool is_indirect;
     uint64_t seen_ms; /* monotonic time of the last frame; 0: never */
     bool is_cloned;   /* a second process with its identity is being refused */
     char clone_address[PEER_ADDRESS_SIZE]; /* as that process advertises it */
@@ -94,7 +97,7 @@ struct member_view { /* heap; the receiver frees it */
     struct replica_counters replica_counters;
     struct member_counters counters;
     unsigned peer_count;
-    struct member_peer peers[PEER_MAX];
+    struct member_peer *peers; /* in the same allocation as the view */
 };
 void member_view_free(struct member_view *view);
 
@@ -174,7 +177,7 @@ void member_close(struct member *member);
 /* Thread-safe. Takes `call` until it is posted back to its `reply_to` mailbox. */
 void member_post(struct member *member, struct member_request *call);
 /* Thread-safe. Sets this node's status payload (copied, at most 30 KiB). It is sent to
- * every peer on change and once a second. */
+ * the peers on change and once a second (raft/transport/peers_status.c). */
 void member_status_set(struct member *member, struct slice status);
 
 /* Thread-safe. Sets the TLS contexts (shared) for new links. Open links are unaffected. */

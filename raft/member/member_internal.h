@@ -39,7 +39,8 @@ struct member {
     size_t node_count;
     uint64_t id;
     uint64_t peers_at_ms, membership_plan_at_ms, raft_timeouts_at_ms, view_at_ms;
-    uint64_t visible_told;
+    uint64_t visible_told, visible_told_ms;
+    bool have_peers_changed; /* since the last view */
     uint64_t life;
     bool is_disk_low;
     uint64_t successor;     /* the transfer target while the disk is low; 0: none */

@@ -1,13 +1,17 @@
 /* Notifies the control thread of cluster views and of newly visible entries.
  *
- * A view is a copy of a few kilobytes, made on change and once a second. The control thread
- * may keep it indefinitely. */
+ * A view is a copy of about a kilobyte per member, made on change and once a second. The
+ * control thread may keep it indefinitely. */
 #include "raft/member/member_internal.h"
 
 #include "base/log.h"
 #include "base/time.h"
 
 #include <stdlib.h>
+
+#define VIEW_GAP_MS             250
+#define PROPAGATION_VIEW_GAP_MS 10
+#define PROPAGATION_MS          1000
 
 void member_view_free(struct member_view *view)
 {
@@ -20,11 +24,13 @@ void member_view_free(struct member_view *view)
 
 static void post_view(struct member *member, uint64_t now_ms)
 {
-    struct member_view *view = calloc(1, sizeof *view);
+    struct member_view *view =
+        calloc(1, sizeof *view + member->peers.slot_count * sizeof view->peers[0]);
 
     if (view == NULL)
         return;
-    member->view_wanted = false;
+    view->peers = (struct member_peer *)(view + 1);
+    member->view_wanted = member->have_peers_changed = false;
     member->view_at_ms = now_ms;
     view->head.type = MEMBER_MAIL_VIEW;
     view->at_ms = now_ms;
@@ -35,14 +41,16 @@ static void post_view(struct member *member, uint64_t now_ms)
     replica_view(member->replica, &view->replica);
     view->replica_counters = *replica_counters(member->replica);
     view->counters = member->peers.counters;
-    for (size_t i = 0; i < PEER_MAX; i++) {
+    for (size_t i = 0; i < member->peers.slot_count; i++) {
         struct peer *peer = &member->peers.items[i];
         if (peer->id == 0)
             continue;
         struct member_peer *out = &view->peers[view->peer_count++];
-        out->id = peer->id;
-        out->connected = peer_is_connected(peer);
-        out->seen_ms = peer_seen_ms(peer);
+        const struct peer_liveness liveness = peers_liveness(&member->peers, peer);
+        *out = (struct member_peer){.id = peer->id,
+                                    .connected = liveness.is_connected,
+                                    .is_indirect = liveness.is_indirect,
+                                    .seen_ms = liveness.seen_ms};
         out->is_cloned = clones_is_cloned(&peer->clones, loop_now_ms(&member->loop));
         memcpy(out->clone_address, peer->clone_address, sizeof out->clone_address);
         if (loop_now_ms(&member->loop) < peer->handshake_failure_until_ms)
@@ -65,6 +73,7 @@ static void post_visible(struct member *member)
     if (index == member->visible_told || (visible = calloc(1, sizeof *visible)) == NULL)
         return;
     member->visible_told = index;
+    member->visible_told_ms = loop_now_ms(&member->loop);
     visible->head.type = MEMBER_MAIL_VISIBLE;
     visible->index = index;
     visible->revision = store_revision(member->store);
@@ -94,11 +103,26 @@ static const char *halt_message(enum result cause)
     return "the Raft member halted after an I/O error; traffic is served from memory";
 }
 
+/* A view for each status of each peer costs the square of the cluster's size, so they are
+ * batched. After a commit the leader waits only briefly, because a client may be waiting
+ * for all nodes to serve the change. */
+static bool is_peer_view_due(const struct member *member)
+{
+    if (!member->have_peers_changed || member->node_count <= CLUSTER_BATCHING_ABOVE)
+        return member->have_peers_changed;
+    const bool is_propagating =
+        member->peers.leader == member->id &&
+        loop_now_ms(&member->loop) - member->visible_told_ms < PROPAGATION_MS;
+
+    return time_monotonic_ms() - member->view_at_ms >=
+           (is_propagating ? PROPAGATION_VIEW_GAP_MS : VIEW_GAP_MS);
+}
+
 void member_settle(struct member *member)
 {
     post_visible(member);
     member_dump_log_problems(member);
-    if (member->view_wanted)
+    if (member->view_wanted || is_peer_view_due(member))
         post_view(member, time_monotonic_ms());
     if (store_is_halted(member->store) && !member->is_halted) {
         /* The member stops voting and acknowledging, and closes its links. The proxy keeps

@@ -89,7 +89,7 @@ static void link_status(void *owner, uint64_t from)
     struct member *member = owner;
 
     (void)from;
-    member->view_wanted = true;
+    member->have_peers_changed = true;
     member_settle(member);
 }
 
@@ -102,7 +102,7 @@ static void link_changed(void *owner, uint64_t peer, enum peer_class class, bool
                      peer_is_connected(peers_find(&member->peers, peer)));
     else
         pending_calls_link_down(&member->calls, peer);
-    member->view_wanted = true;
+    member->have_peers_changed = true;
     pending_calls_retry(&member->calls);
     member_settle(member);
 }

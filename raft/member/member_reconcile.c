@@ -185,6 +185,7 @@ void member_reconcile_tick(struct member *member, uint64_t now_ms)
     }
     if (is_membership_plan_due) {
         member->membership_plan_at_ms = now_ms;
+        peers_roles(&member->peers, &view);
         reconcile_membership(member, &view, now_ms);
         step_down_if_unfit(member, &view, now_ms);
     }

@@ -5,11 +5,12 @@
 #ifndef GW_RAFT_REPLICA_CONF_H
 #define GW_RAFT_REPLICA_CONF_H
 
+#include "base/cluster/cluster_size.h"
 #include "base/slice.h"
 
 #include <raft.h>
 
-#define CONF_SERVERS_LIMIT 32
+#define CONF_SERVERS_LIMIT CLUSTER_MEMBERS_MAX
 
 /* Whether libraft can safely decode the bytes: exactly one configuration of 1 to
  * CONF_SERVERS_LIMIT distinct servers, with at least one voter. */

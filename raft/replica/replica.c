@@ -81,13 +81,24 @@ bool is_leading(const struct replica *replica)
     return !replica->is_halted && replica->raft.state == RAFT_LEADER;
 }
 
-struct follower *follower_of(struct replica *replica, uint64_t id)
+static struct follower *find_follower(const struct replica *replica, uint64_t id)
 {
-    struct follower *follower;
+    const unsigned hint = replica->peer_hints[id % PEER_HINTS];
 
+    if (hint < replica->peer_count && replica->peers[hint]->id == id)
+        return replica->peers[hint];
     for (unsigned i = 0; i < replica->peer_count; i++)
         if (replica->peers[i]->id == id)
             return replica->peers[i];
+    return NULL;
+}
+
+struct follower *follower_of(struct replica *replica, uint64_t id)
+{
+    struct follower *follower = find_follower(replica, id);
+
+    if (follower != NULL)
+        return follower;
     if (id == 0 || replica->peer_count == PEERS_LIMIT)
         return NULL;
     follower = calloc(1, sizeof *follower);
@@ -96,6 +107,7 @@ struct follower *follower_of(struct replica *replica, uint64_t id)
     follower->id = id;
     follower->is_up = true; /* until a link reports otherwise */
     snprintf(follower->address, sizeof follower->address, "%llu", (unsigned long long)id);
+    replica->peer_hints[id % PEER_HINTS] = (uint16_t)replica->peer_count;
     replica->peers[replica->peer_count++] = follower;
     return follower;
 }
@@ -115,6 +127,8 @@ static void forget_strangers(struct replica *replica)
         batch_drop(follower);
         free(follower);
         replica->peers[i] = replica->peers[--replica->peer_count];
+        if (i < replica->peer_count)
+            replica->peer_hints[replica->peers[i]->id % PEER_HINTS] = (uint16_t)i;
     }
 }
 
@@ -155,7 +169,7 @@ static void begin_leading(struct replica *replica)
         struct follower *follower = replica->peers[i];
         dump_end(replica, follower, false);
         follower->acked_round = 0;
-        follower->sent_commit = 0;
+        follower->sent_commit = follower->checked_commit = 0;
         follower->acked = (struct store_position){0};
         follower->is_restored = false;
         /* A majority has just voted, so all peers count as heard. */
@@ -367,53 +381,53 @@ void replica_halt(struct replica *replica)
 void replica_view(const struct replica *replica, struct replica_view *ret_view)
 {
     const struct raft *raft = &replica->raft;
-    struct replica_view view = {0};
+    struct replica_view *view = ret_view;
 
-    view.state = replica->is_halted              ? REPLICA_HALTED
-                 : raft->state == RAFT_LEADER    ? REPLICA_LEADER
-                 : raft->state == RAFT_CANDIDATE ? REPLICA_CANDIDATE
-                                                 : REPLICA_FOLLOWER;
-    view.term = raft_current_term(raft);
-    view.leader = leader_of(replica);
-    view.last = replica->log_next - 1;
-    view.stored = raft->last_stored;
-    view.staged_pieces = replica->staged.next;
-    view.lost_index = replica->lost.index;
-    view.commit = raft_commit_index(raft);
-    view.visible = store_visible(replica->options.store);
+    memset(view, 0, offsetof(struct replica_view, servers));
+    view->state = replica->is_halted              ? REPLICA_HALTED
+                  : raft->state == RAFT_LEADER    ? REPLICA_LEADER
+                  : raft->state == RAFT_CANDIDATE ? REPLICA_CANDIDATE
+                                                  : REPLICA_FOLLOWER;
+    view->term = raft_current_term(raft);
+    view->leader = leader_of(replica);
+    view->last = replica->log_next - 1;
+    view->stored = raft->last_stored;
+    view->staged_pieces = replica->staged.next;
+    view->lost_index = replica->lost.index;
+    view->commit = raft_commit_index(raft);
+    view->visible = store_visible(replica->options.store);
     /* Barriers and configuration changes are not commands and change no visible state. */
-    if (view.visible >= replica->applied_asked && raft->last_applied > view.visible)
-        view.visible = raft->last_applied;
-    view.revision = store_revision(replica->options.store);
-    view.log_entries = replica->log_bytes.next - replica->log_bytes.first;
-    view.log_bytes = log_bytes_between(&replica->log_bytes, 0, UINT64_MAX);
-    view.is_ready = replica->is_ready;
-    view.leader_heard_ms = replica->leader_heard_ms;
-    view.quorum_heard_ms = is_leading(replica) ? read_quorum_heard(replica) : 0;
+    if (view->visible >= replica->applied_asked && raft->last_applied > view->visible)
+        view->visible = raft->last_applied;
+    view->revision = store_revision(replica->options.store);
+    view->log_entries = replica->log_bytes.next - replica->log_bytes.first;
+    view->log_bytes = log_bytes_between(&replica->log_bytes, 0, UINT64_MAX);
+    view->is_ready = replica->is_ready;
+    view->leader_heard_ms = replica->leader_heard_ms;
+    view->quorum_heard_ms = is_leading(replica) ? read_quorum_heard(replica) : 0;
     if (!list_is_empty(&replica->jobs))
-        view.disk_wait_ms =
+        view->disk_wait_ms =
             replica->now_ms -
             container_of(replica->jobs.next, struct io_job, outstanding)->asked_ms;
-    view.log_ms = replica->is_ready
-                      ? replica->stamp_base_ms + replica->now_ms - replica->stamp_at_ms
-                      : guess_log_ms(replica);
-    view.conf_index = conf_index_of(raft);
+    view->log_ms = replica->is_ready
+                       ? replica->stamp_base_ms + replica->now_ms - replica->stamp_at_ms
+                       : guess_log_ms(replica);
+    view->conf_index = conf_index_of(raft);
     for (unsigned i = 0; i < raft->configuration.n && i < CONF_SERVERS_LIMIT; i++) {
         const struct raft_server *server = &raft->configuration.servers[i];
-        struct replica_server *out = &view.servers[view.server_count++];
+        struct replica_server *out = &view->servers[view->server_count++];
         raft_index match = 0;
 
-        out->id = server->id;
+        *out = (struct replica_server){.id = server->id};
         out->role = server->role == RAFT_VOTER     ? REPLICA_VOTER
                     : server->role == RAFT_STANDBY ? REPLICA_STANDBY
                                                    : REPLICA_SPARE;
         if (is_leading(replica) && raft_match_index(raft, server->id, &match) == 0)
             out->match = match;
-        for (unsigned k = 0; is_leading(replica) && k < replica->peer_count; k++)
-            if (replica->peers[k]->id == server->id)
-                out->is_restored = replica->peers[k]->is_restored;
+        const struct follower *follower =
+            is_leading(replica) ? find_follower(replica, server->id) : NULL;
+        out->is_restored = follower != NULL && follower->is_restored;
     }
-    *ret_view = view;
 }
 
 const struct replica_counters *replica_counters(const struct replica *replica)

@@ -13,6 +13,7 @@
 #ifndef GW_RAFT_REPLICA_REPLICA_H
 #define GW_RAFT_REPLICA_REPLICA_H
 
+#include "base/cluster/cluster_size.h"
 #include "base/rng.h"
 #include "store/dump_source.h"
 #include "store/store.h"
@@ -181,7 +182,7 @@ struct replica_view {
      * are never ahead. */
     uint64_t log_ms;
     unsigned server_count;
-    struct replica_server servers[32];
+    struct replica_server servers[CLUSTER_MEMBERS_MAX];
     uint64_t conf_index;
 };
 void replica_view(const struct replica *replica, struct replica_view *ret_view);

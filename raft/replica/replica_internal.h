@@ -33,7 +33,8 @@
 #define OUTBOX_BYTES    (8u << 20)  /* behind the gate; more is dropped */
 #define INFLIGHT_BYTES  (4u << 20)  /* of entries, to one peer */
 #define INFLIGHT_LIMIT  4096        /* entries */
-#define PEERS_LIMIT     64
+#define PEERS_LIMIT     (2 * CONF_SERVERS_LIMIT)
+#define PEER_HINTS      1021 /* a prime, because ids are often evenly spaced */
 #define MARKER_SIZE     8 /* what libraft has instead of a snapshot's data: a dump's id */
 
 /* libraft functions that its header does not declare. Within libraft, only the uv backend
@@ -109,6 +110,8 @@ struct follower {
     struct slice install_conf; /* owned */
     uint64_t acked_round, heard_ms;
     uint64_t sent_commit; /* highest commit index that our own heartbeats carried to it */
+    uint64_t checked_commit; /* `sent_commit` was compared with it since its last result */
+    uint64_t appended_ms;    /* when it was last sent an AppendEntries */
     struct gathered gathered;
     struct store_position acked; /* the highest entry that it acknowledged in this term */
     bool is_restored;            /* it lost that entry and does not have it again yet */
@@ -180,6 +183,7 @@ struct replica {
     size_t outbox_bytes;
     struct follower *peers[PEERS_LIMIT];
     unsigned peer_count;
+    uint16_t peer_hints[PEER_HINTS]; /* by id modulo its size: a likely index in `peers` */
 
     struct list_link waiting;   /* proposals: until the leader is ready */
     struct list_link abandoned; /* proposals replied to that libraft still holds */

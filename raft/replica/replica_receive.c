@@ -199,6 +199,7 @@ static void receive_result(struct replica *replica, struct follower *follower,
 
     if (is_current) {
         follower->heard_ms = replica->now_ms;
+        follower->checked_commit = 0;
         if (message->round > follower->acked_round && !follower->is_restored)
             follower->acked_round = message->round;
         if (workaround_is_on(replica, WORKAROUND_REJECT) &&

@@ -156,6 +156,28 @@ static bool may_append(struct replica *replica, const struct follower *follower,
     return workaround_withhold(args, change);
 }
 
+/* Among many members, a standby gets only two heartbeats per election timeout. It never
+ * starts an election, and one response per timeout keeps it in libraft's PIPELINE mode. */
+static bool can_skip_heartbeat(const struct replica *replica,
+                               const struct follower *follower)
+{
+    return replica->raft.configuration.n > CLUSTER_BATCHING_ABOVE &&
+           replica->now_ms - follower->appended_ms < replica->options.election_ms / 2;
+}
+
+/* Whether a message from libraft is a heartbeat that tells a standby nothing new. */
+static bool is_redundant(const struct replica *replica, const struct follower *follower,
+                         const struct raft_append_entries *args)
+{
+    raft_index match;
+
+    return args->n_entries == 0 && can_skip_heartbeat(replica, follower) &&
+           args->leader_commit <= follower->sent_commit &&
+           !is_voter(&replica->raft.configuration, follower->id) &&
+           raft_match_index(&replica->raft, follower->id, &match) == 0 &&
+           match == args->prev_log_index;
+}
+
 int send_from_core(struct raft_io *io, struct raft_io_send *request,
                    const struct raft_message *raft, raft_io_send_cb done)
 {
@@ -172,6 +194,9 @@ int send_from_core(struct raft_io *io, struct raft_io_send *request,
         dump_ask(replica, follower, &raft->install_snapshot);
         break;
     case RAFT_APPEND_ENTRIES:
+        if (is_redundant(replica, follower, &raft->append_entries))
+            break;
+        follower->appended_ms = replica->now_ms;
         if (may_append(replica, follower, &message.raft.append_entries) &&
             !batch_append(replica, follower, &message.raft.append_entries))
             send_append(replica, follower->id, &message.raft.append_entries);
@@ -215,6 +240,7 @@ static void send_heartbeat(struct replica *replica, struct follower *follower,
                               term_at(raft, match), commit))
         return;
     follower->sent_commit = message.raft.append_entries.leader_commit;
+    follower->appended_ms = replica->now_ms;
     workaround_hit(replica, WORKAROUND_HEARTBEAT);
     send_message(replica, follower->id, &message);
 }
@@ -232,8 +258,15 @@ static void heartbeat_peers(struct replica *replica, bool only_new_commit)
         struct follower *follower = follower_of(replica, server->id);
         raft_index match;
 
-        if (server->id == raft->id || follower == NULL || follower->transfer != 0 ||
-            raft_match_index(raft, server->id, &match) != 0 ||
+        if (server->id == raft->id || follower == NULL || follower->transfer != 0)
+            continue;
+        /* This runs for every message, and raft_match_index searches the configuration. */
+        if (only_new_commit
+                ? follower->checked_commit == commit
+                : server->role != RAFT_VOTER && can_skip_heartbeat(replica, follower))
+            continue;
+        follower->checked_commit = commit;
+        if (raft_match_index(raft, server->id, &match) != 0 ||
             (only_new_commit && (commit < match ? commit : match) <= follower->sent_commit))
             continue;
         send_heartbeat(replica, follower, match);

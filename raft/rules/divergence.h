@@ -14,11 +14,13 @@
 #ifndef GW_RAFT_RULES_DIVERGENCE_H
 #define GW_RAFT_RULES_DIVERGENCE_H
 
+#include "base/cluster/cluster_size.h"
+
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#define DIVERGENCE_PEERS    32
+#define DIVERGENCE_PEERS    CLUSTER_MEMBERS_MAX
 #define DIVERGENCE_LOOK_MS  1000  /* the default interval between checks */
 #define DIVERGENCE_FRESH_MS 30000 /* older comparisons are ignored */
 #define DIVERGENCE_LOOKS    2     /* consecutive checks before acting */

@@ -178,8 +178,15 @@ static struct membership_plan_change settle_others(const struct stock *stock,
                                                    const struct membership_plan_node *nodes,
                                                    size_t node_count)
 {
+    /* A replaced server leaves a full configuration before its successor is added. An older
+     * program may be a member of a small cluster, and cannot decode a larger one. */
+    const unsigned limit =
+        node_count > CLUSTER_SMALL_MAX ? CLUSTER_MEMBERS_MAX : CLUSTER_SMALL_MAX;
+
     for (size_t i = 0; i < node_count; i++) {
         const struct replica_server *server = server_of(view, nodes[i].id);
+        if (server == NULL && view->server_count >= limit)
+            continue;
         if (server == NULL)
             return (struct membership_plan_change){MEMBERSHIP_PLAN_ADD, nodes[i].id,
                                                    REPLICA_SPARE};

@@ -17,9 +17,10 @@
 #ifndef GW_RAFT_RULES_MEMBERSHIP_PLAN_H
 #define GW_RAFT_RULES_MEMBERSHIP_PLAN_H
 
+#include "base/cluster/cluster_size.h"
 #include "raft/replica/replica.h"
 
-#define MEMBERSHIP_PLAN_NODES 32
+#define MEMBERSHIP_PLAN_NODES CLUSTER_MEMBERS_MAX
 
 enum membership_plan_request {
     MEMBERSHIP_PLAN_AUTO,

@@ -10,7 +10,7 @@ const struct frame_limits peer_limits_consensus = {
     .max = {
         [PEER_HELLO] = 4096,
         [PEER_RAFT] = 2 * PEER_CONSENSUS_BYTES,
-        [PEER_STATUS] = 32u << 10,
+        [PEER_STATUS] = PEER_STATUS_BYTES,
         [PEER_PING] = 1,
         [PEER_REMOVED] = 1,
         [PEER_CLONE] = 1,
@@ -21,11 +21,13 @@ const struct frame_limits peer_limits_bulk = {.max = {
                                                   [PEER_RAFT] = 16u << 20,
                                                   [PEER_FORWARD] = (20u << 20) + 64,
                                                   [PEER_REPLY] = (20u << 20) + 64,
-                                                  [PEER_STATUS] = 32u << 10,
+                                                  [PEER_STATUS] = PEER_STATUS_BYTES,
                                                   [PEER_PING] = 1,
                                                   [PEER_REMOVED] = 1,
                                                   [PEER_CLONE] = 1,
-                                                  [PEER_ADDRESSES] = 16u << 10,
+                                                  [PEER_ADDRESSES] = PEER_ADDRESSES_BYTES,
+                                                  [PEER_STATUS_QUERY] = 16u << 10,
+                                                  [PEER_STATUSES] = PEER_STATUSES_BYTES,
                                               }};
 const struct frame_limits peer_limits_join = {.max = {[PEER_JOIN] = 64u << 10}};
 

@@ -20,8 +20,11 @@ enum peer_frame {
     PEER_JOIN = 7,    /* gw-join only: request, then response */
     PEER_REMOVED = 8, /* empty: the receiver was removed from the cluster */
     /* Only to peers whose hello has an instance: */
-    PEER_CLONE = 9,     /* empty: another process runs with the receiver's identity */
-    PEER_ADDRESSES = 10 /* a map from node id to the address that it advertises */
+    PEER_CLONE = 9,      /* empty: another process runs with the receiver's identity */
+    PEER_ADDRESSES = 10, /* a map from node id to the address that it advertises */
+    /* Only in a large cluster, whose stored format excludes programs without them: */
+    PEER_STATUS_QUERY = 11, /* asks a voter about its peers (peers_status.c) */
+    PEER_STATUSES = 12      /* the response */
 };
 
 enum peer_class { PEER_CONSENSUS, PEER_BULK };
@@ -32,6 +35,9 @@ enum peer_class { PEER_CONSENSUS, PEER_BULK };
 #define PEER_PROTOCOL        2
 #define PEER_PROTOCOL_OLDEST 2
 #define PEER_CONSENSUS_BYTES (64u << 10) /* larger Raft messages go by the bulk link */
+#define PEER_STATUS_BYTES    (32u << 10)
+#define PEER_STATUSES_BYTES  (1u << 20)
+#define PEER_ADDRESSES_BYTES (16u << 10)
 
 #define HELLO_LINEAGE_SIZE 17
 

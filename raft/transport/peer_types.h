@@ -2,11 +2,12 @@
 #ifndef GW_RAFT_TRANSPORT_PEER_TYPES_H
 #define GW_RAFT_TRANSPORT_PEER_TYPES_H
 
+#include "base/cluster/cluster_size.h"
 #include "raft/rules/membership_plan.h"
 
 #include <stdint.h>
 
-#define PEER_MAX          32
+#define PEER_MAX          CLUSTER_MEMBERS_MAX
 #define PEER_ADDRESS_SIZE 272
 #define PEER_SEEDS_MAX    32
 #define PEER_FAILURE_SIZE 200

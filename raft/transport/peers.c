@@ -1,8 +1,5 @@
 /* Manages the peer connections; peers_frame.c handles their frames. Peers are found by a
- * linear search, because there are at most PEER_MAX and a frame costs far more.
- *
- * Every node sends its status to every other, once a second and on change, so any node can
- * report the last known state when there is no leader. */
+ * linear search, because there are at most PEER_MAX and a frame costs far more. */
 #include "raft/transport/peers.h"
 
 #include "base/hash.h"
@@ -16,13 +13,12 @@
 #define BACKOFF_FIRST_MS 50
 #define FAILURE_SHOWN_MS 10000 /* covers several redials */
 #define HIGHER_WAITS_MS  300
-#define STATUS_EVERY_MS  1000
 #define FRESH_MS         1000
 #define LOG_REPEAT_MS    60000
 
 struct peer *peers_find(struct peers *peers, uint64_t id)
 {
-    for (size_t i = 0; i < PEER_MAX; i++) {
+    for (size_t i = 0; i < peers->slot_count; i++) {
         if (peers->items[i].id == id && id != 0)
             return &peers->items[i];
     }
@@ -39,8 +35,10 @@ static struct peer *peer_make(struct peers *peers, uint64_t id)
         peer = &peers->items[i];
         if (peer->id != 0)
             continue;
+        if (i >= peers->slot_count)
+            peers->slot_count = i + 1;
         memset(peer, 0, sizeof *peer);
-        buffer_init(&peer->status, 32u << 10);
+        buffer_init(&peer->status, PEER_STATUS_BYTES);
         peer->id = id;
         for (int class = 0; class < 2; class ++) {
             peer->backoff_ms[class] = BACKOFF_FIRST_MS;
@@ -67,12 +65,6 @@ uint64_t peer_seen_ms(const struct peer *peer)
             seen_ms = link->heard_ms;
     }
     return seen_ms;
-}
-
-static bool send_status(struct peers *peers, struct link *link)
-{
-    return peers->status.size > 0 && link_send(link, PEER_STATUS, slice_of("", 0),
-                                               buffer_slice(&peers->status)) == GW_OK;
 }
 
 static uint64_t dialler(const struct link *link)
@@ -195,7 +187,7 @@ static enum result on_hello(struct link *link, const struct hello *hello, void *
     log_event(LOG_DEBUG, "peers", "link open", LOG_U64("peer", peer->id),
               LOG_U64("class", class), LOG_MESSAGE("a peer connection was established"));
     if (class == PEER_BULK)
-        send_status(peers, link);
+        peers_status_send(peers, peer);
     peers->events->on_link(peers->owner, peer->id, class, true);
     return GW_OK;
 }
@@ -359,7 +351,7 @@ enum result peers_open(struct peers *peers, struct loop *loop, int fd,
     peers->owner = owner;
     rng_init_random(&peers->rng);
     list_init(&peers->strangers);
-    buffer_init(&peers->status, 32u << 10);
+    buffer_init(&peers->status, PEER_STATUS_BYTES);
     alpn_mux_init(&peers->alpn_mux, loop, TLS_RELAY, on_known, peers);
     return listener_open(&peers->listener, loop->uv, fd, on_accepted, peers, err);
 }
@@ -372,7 +364,7 @@ void peers_close(struct peers *peers)
     list_each (&peers->strangers, link)
         link_close(container_of(link, struct link, member_link), GW_CLOSED,
                    "this node is shutting down");
-    for (size_t i = 0; i < PEER_MAX; i++) {
+    for (size_t i = 0; i < peers->slot_count; i++) {
         for (int class = 0; class < 2; class ++) {
             if (peers->items[i].links[class] != NULL)
                 link_close(peers->items[i].links[class], GW_CLOSED,
@@ -391,7 +383,7 @@ bool peers_is_closed(const struct peers *peers)
 
 void peers_deinit(struct peers *peers)
 {
-    for (size_t i = 0; i < PEER_MAX; i++) {
+    for (size_t i = 0; i < peers->slot_count; i++) {
         if (peers->items[i].id != 0)
             buffer_deinit(&peers->items[i].status);
     }
@@ -455,13 +447,36 @@ static bool is_forgotten(const struct peers *peers, const struct peer *peer)
            peer->dialling[1] == NULL;
 }
 
+/* Only the node that dialled a link closes it as unused. If the peer still needs the link,
+ * because it knows other voters, it dials one of its own, and that one stays. */
+static void maintain_links(struct peers *peers, struct peer *peer, uint64_t now_ms)
+{
+    const bool is_kept = peers_keeps_links(peers, peer);
+    const unsigned cuts = cuts_of(peers, peer->id);
+
+    if (is_kept)
+        peer->used_until_ms = now_ms + LINK_UNUSED_MS;
+    for (int class = 0; class < 2; class ++) {
+        struct link *link = peer->links[class];
+        const bool is_wanted =
+            is_kept || (class == PEER_BULK && now_ms < peer->wanted_until_ms);
+
+        if (link != NULL) {
+            link->mutes = cuts;
+            if (link->is_dialled && now_ms >= peer->used_until_ms)
+                link_close(link, GW_CLOSED, "the connection is not in use");
+        } else if (is_wanted && cuts == 0 && peer->dialling[class] == NULL &&
+                   peer->address[0] != '\0' && now_ms >= peer->redial_ms[class]) {
+            dial(peers, peer, class);
+        }
+    }
+}
+
 void peers_tick(struct peers *peers, uint64_t now_ms)
 {
-    bool is_status_due = now_ms - peers->status_sent_ms >= STATUS_EVERY_MS;
-
     if (peers->is_closing)
         return;
-    for (size_t i = 0; i < PEER_MAX; i++) {
+    for (size_t i = 0; i < peers->slot_count; i++) {
         struct peer *peer = &peers->items[i];
         if (peer->id == 0 || peer->id == peers->ours.id)
             continue;
@@ -470,19 +485,9 @@ void peers_tick(struct peers *peers, uint64_t now_ms)
             peer->id = 0;
             continue;
         }
-        unsigned cuts = cuts_of(peers, peer->id);
-        for (int class = 0; class < 2; class ++) {
-            if (peer->links[class] != NULL)
-                peer->links[class]->mutes = cuts;
-            else if (cuts == 0 && peer->dialling[class] == NULL &&
-                     peer->address[0] != '\0' && now_ms >= peer->redial_ms[class])
-                dial(peers, peer, class);
-        }
-        if (is_status_due && peer->links[PEER_BULK] != NULL)
-            send_status(peers, peer->links[PEER_BULK]);
+        maintain_links(peers, peer, now_ms);
     }
-    if (is_status_due)
-        peers->status_sent_ms = now_ms;
+    peers_status_tick(peers, now_ms);
     peers_search(peers, now_ms);
 }
 
@@ -493,14 +498,20 @@ void peers_cut(struct peers *peers, const struct fault_cut *cuts, size_t count)
     peers_tick(peers, loop_now_ms(peers->loop));
 }
 
-void peers_status(struct peers *peers, struct slice status)
+void peers_roles(struct peers *peers, const struct replica_view *view)
 {
-    if (slice_equal(buffer_slice(&peers->status), status))
-        return;
-    buffer_reset(&peers->status);
-    buffer_append_slice(&peers->status, status);
-    peers->status_sent_ms = 0; /* send the change now rather than on the next tick */
-    peers_tick(peers, loop_now_ms(peers->loop));
+    peers->leader = view->leader;
+    peers->is_voter = view->leader == peers->ours.id;
+    for (size_t i = 0; i < peers->slot_count; i++)
+        peers->items[i].is_voter = peers->items[i].id == view->leader;
+    for (unsigned i = 0; i < view->server_count; i++) {
+        if (view->servers[i].role != REPLICA_VOTER)
+            continue;
+        struct peer *peer = peers_find(peers, view->servers[i].id);
+        if (peer != NULL)
+            peer->is_voter = true;
+        peers->is_voter |= view->servers[i].id == peers->ours.id;
+    }
 }
 
 void peers_credentials(struct peers *peers, struct tls_context *server,
@@ -531,7 +542,7 @@ static void forget(struct peers *peers, struct peer *peer)
 void peers_nodes(struct peers *peers, const struct member_node *nodes, size_t count,
                  uint64_t visible)
 {
-    for (size_t i = 0; i < PEER_MAX; i++)
+    for (size_t i = 0; i < peers->slot_count; i++)
         peers->items[i].is_known = false;
     for (size_t i = 0; i < count; i++) {
         if (nodes[i].id == peers->ours.id)
@@ -546,8 +557,9 @@ void peers_nodes(struct peers *peers, const struct member_node *nodes, size_t co
         }
     }
     peers->has_nodes = count > 0;
+    peers->is_large = count > CLUSTER_SMALL_MAX;
     peers->nodes_visible = visible;
-    for (size_t i = 0; i < PEER_MAX; i++) {
+    for (size_t i = 0; i < peers->slot_count; i++) {
         struct peer *peer = &peers->items[i];
         if (peer->id != 0 && !peer->is_known && peer->id <= visible && peers->has_nodes)
             forget(peers, peer);

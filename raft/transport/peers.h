@@ -3,7 +3,12 @@
  *
  * Each pair of nodes has two connections, consensus and bulk. Both sides dial a missing
  * one, the lower id at once and the higher a little later. If two of one class exist, both
- * sides keep the one that the lower id dialled. */
+ * sides keep the one that the lower id dialled.
+ *
+ * In a large cluster (base/cluster/cluster_size.h), only pairs that include a voter keep
+ * their connections. Two standbys have a bulk connection while they send requests to each
+ * other.
+ */
 #ifndef GW_RAFT_TRANSPORT_PEERS_H
 #define GW_RAFT_TRANSPORT_PEERS_H
 
@@ -32,6 +37,13 @@ struct peer {
     char handshake_failure[PEER_FAILURE_SIZE]; /* the last one of a dialled link */
     uint64_t handshake_failure_until_ms;       /* how long it is reported */
     struct buffer status;
+    /* Used in a large cluster: */
+    bool is_voter;
+    bool is_reported_connected; /* to the voter that last reported it */
+    uint64_t reported_seen_ms;  /* when a voter last heard it */
+    uint32_t summary;           /* of `status` */
+    uint64_t wanted_until_ms;   /* a request needs the bulk link */
+    uint64_t used_until_ms;     /* links that are not kept stay open until then */
 };
 
 struct peers_events {
@@ -58,6 +70,10 @@ struct peers {
     const struct peers_events *events;
     void *owner;
     struct peer items[PEER_MAX];
+    size_t slot_count; /* items from this index on were never used */
+    bool is_large, is_voter;
+    uint64_t leader; /* 0: none known */
+    uint64_t queried_ms, query_round;
     struct list_link
         strangers; /* links before their hello, join links, and one-off dials */
     size_t unidentified_count;
@@ -100,6 +116,8 @@ void peers_probe(struct peers *peers, uint64_t id, const char *address);
 bool peers_is_clone(const struct peers *peers);
 void peers_nodes(struct peers *peers, const struct member_node *nodes, size_t count,
                  uint64_t visible);
+/* Sets the voters and the leader, which determine the links of a large cluster. */
+void peers_roles(struct peers *peers, const struct replica_view *view);
 void peers_status(struct peers *peers, struct slice status);
 /* Sets the TLS contexts (shared) for new links. */
 void peers_credentials(struct peers *peers, struct tls_context *server,
@@ -112,7 +130,7 @@ void peers_cut(struct peers *peers, const struct fault_cut *cuts, size_t count);
 /* Drops the message if there is no link or its queue is full. Raft resends lost
  * messages. */
 void peers_send(struct peers *peers, uint64_t to, struct slice message, bool bulk);
-/* GW_UNREACHABLE without a bulk link. */
+/* Returns GW_UNREACHABLE without a bulk link. The link is then dialled, so try again. */
 enum result peers_forward(struct peers *peers, uint64_t to, uint64_t id,
                           struct slice payload);
 void peers_reply(struct peers *peers, uint64_t to, uint64_t id, struct slice payload);
@@ -122,6 +140,14 @@ struct peer *peers_find(struct peers *peers, uint64_t id);
 bool peer_is_connected(const struct peer *peer);
 /* When the peer was last heard, including on closed links; 0: never. */
 uint64_t peer_seen_ms(const struct peer *peer);
+
+struct peer_liveness {
+    bool is_connected;
+    bool is_indirect; /* this node keeps no links to the peer, and relies on the voters */
+    uint64_t seen_ms; /* 0: never */
+};
+/* Like peer_is_connected and peer_seen_ms, but includes what the voters report. */
+struct peer_liveness peers_liveness(const struct peers *peers, const struct peer *peer);
 
 /* peers_address.c */
 /* Addresses to probe while a peer is missing; copied, PEER_SEEDS_MAX at most. */

@@ -8,6 +8,7 @@
 #include "raft/transport/peers.h"
 
 #include "base/unpack.h"
+#include "raft/transport/peers_internal.h"
 
 #include <stdio.h>
 
@@ -55,23 +56,32 @@ enum result peers_take_addresses(struct peers *peers, struct slice body)
 }
 
 /* Sends the addresses that the connected peers advertise to each of them. Without this, two
- * nodes that moved could both reach a third and never each other. */
+ * nodes that moved could both reach a third and never each other. In a large cluster, the
+ * list has only peers that are not at their recorded address, so it is usually empty. */
 static void share_addresses(struct peers *peers)
 {
-    struct link *links[PEER_MAX];
+    struct link *links[PEER_MAX], *listed[CLUSTER_SMALL_MAX];
     struct buffer body;
-    size_t count = 0;
+    size_t count = 0, listed_count = 0;
 
-    for (size_t i = 0; i < PEER_MAX; i++)
-        if (peers->items[i].id != 0 && peers->items[i].links[PEER_BULK] != NULL)
-            links[count++] = peers->items[i].links[PEER_BULK];
-    if (count < 2)
+    for (size_t i = 0; i < peers->slot_count; i++) {
+        const struct peer *peer = &peers->items[i];
+        struct link *link = peer->links[PEER_BULK];
+
+        if (peer->id == 0 || link == NULL || !peers_keeps_links(peers, peer))
+            continue;
+        links[count++] = link;
+        if (listed_count < CLUSTER_SMALL_MAX && /* more may not fit the frame */
+            (!peers->is_large || strcmp(link->theirs.address, peer->address) != 0))
+            listed[listed_count++] = link;
+    }
+    if (count < 2 || listed_count == 0)
         return;
-    buffer_init(&body, 0);
-    pack_map(&body, (uint32_t)count);
-    for (size_t i = 0; i < count; i++) {
-        pack_u64(&body, links[i]->peer_id);
-        pack_text(&body, slice_from_string(links[i]->theirs.address));
+    buffer_init(&body, PEER_ADDRESSES_BYTES);
+    pack_map(&body, (uint32_t)listed_count);
+    for (size_t i = 0; i < listed_count; i++) {
+        pack_u64(&body, listed[i]->peer_id);
+        pack_text(&body, slice_from_string(listed[i]->theirs.address));
     }
     for (size_t i = 0; i < count && !body.failed; i++)
         if (links[i]->theirs.instance != 0)
@@ -81,9 +91,9 @@ static void share_addresses(struct peers *peers)
 
 static bool misses_a_peer(const struct peers *peers)
 {
-    for (size_t i = 0; i < PEER_MAX; i++)
+    for (size_t i = 0; i < peers->slot_count; i++)
         if (peers->items[i].id != 0 && peers->items[i].is_known &&
-            is_missing(&peers->items[i]))
+            peers_keeps_links(peers, &peers->items[i]) && is_missing(&peers->items[i]))
             return true;
     return false;
 }
@@ -92,7 +102,7 @@ static bool misses_a_peer(const struct peers *peers)
  * seed may lead to that peer. */
 static bool is_linked_to_older_version(const struct peers *peers)
 {
-    for (size_t i = 0; i < PEER_MAX; i++) {
+    for (size_t i = 0; i < peers->slot_count; i++) {
         const struct link *link = peers->items[i].links[PEER_CONSENSUS];
 
         if (peers->items[i].id != 0 && link != NULL && link->theirs.instance == 0)

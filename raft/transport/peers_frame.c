@@ -24,17 +24,6 @@ static void write_id(uint64_t id, char out[8])
         out[i] = (char)(id >> (56 - 8 * i));
 }
 
-static void take_status(struct peers *peers, struct peer *peer, struct slice status)
-{
-    bool is_same = slice_equal(buffer_slice(&peer->status), status);
-
-    if (is_same)
-        return;
-    buffer_reset(&peer->status);
-    buffer_append_slice(&peer->status, status);
-    peers->events->on_status(peers->owner, peer->id);
-}
-
 /* Handles a joining node's only frame. Rate-limited, because any host that reaches the port
  * can send one. */
 static enum result take_join(struct peers *peers, struct link *link, struct slice body)
@@ -73,6 +62,8 @@ enum result peers_on_frame(struct link *link, uint8_t type, struct slice body, v
     if (peer == NULL || peer->links[link->ours.class] != link)
         return GW_CLOSED;
 
+    if (type == PEER_RAFT || type == PEER_FORWARD)
+        peer->used_until_ms = loop_now_ms(peers->loop) + LINK_UNUSED_MS;
     switch ((enum peer_frame)type) {
     case PEER_RAFT:
         if (peers_is_clone(peers))
@@ -91,8 +82,13 @@ enum result peers_on_frame(struct link *link, uint8_t type, struct slice body, v
         peers->events->on_reply(peers->owner, peer->id, id, body);
         return GW_OK;
     case PEER_STATUS:
-        take_status(peers, peer, body);
+        if (peers_status_store(peer, body))
+            peers->events->on_status(peers->owner, peer->id);
         return GW_OK;
+    case PEER_STATUS_QUERY:
+        return peers_status_respond(peers, link, body);
+    case PEER_STATUSES:
+        return peers_status_take(peers, peer->id, body);
     case PEER_REMOVED:
         peers->is_removed = true;
         peer->backoff_ms[link->ours.class] =
@@ -145,7 +141,11 @@ enum result peers_forward(struct peers *peers, uint64_t to, uint64_t id,
     struct peer *peer = peers_find(peers, to);
     char head[8];
 
-    if (peer == NULL || peer->links[PEER_BULK] == NULL)
+    if (peer == NULL)
+        return GW_UNREACHABLE;
+    peer->wanted_until_ms = loop_now_ms(peers->loop) + LINK_UNUSED_MS;
+    peer->used_until_ms = peer->wanted_until_ms;
+    if (peer->links[PEER_BULK] == NULL)
         return GW_UNREACHABLE;
     write_id(id, head);
     peers->counters.forwards_out++;

@@ -8,9 +8,10 @@
 #define GW_RESILIENCE_BREAKER_VOTE_H
 
 #include "base/buffer.h"
+#include "base/cluster/cluster_size.h"
 #include "base/unpack.h"
 
-#define VOTES_MAX       32  /* nodes of a cluster */
+#define VOTES_MAX       CLUSTER_MEMBERS_MAX
 #define VERDICT_KEY_MAX 420 /* bytes */
 
 enum vote {

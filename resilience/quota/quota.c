@@ -163,10 +163,12 @@ struct quota_group quota_group_of(const struct quota_record *record,
 
     for (uint32_t i = 0; i < record->member_count; i++) {
         const struct quota_member *other = &record->members[i];
-        if (is_fixed ? other->region == member->region : other->share == QUOTA_BY_DEMAND)
-            group.members |= 1u << i;
-        else if (!is_fixed && is_first_of_region(record, i))
+        if (is_fixed ? other->region == member->region : other->share == QUOTA_BY_DEMAND) {
+            member_set_add(&group.members, i);
+            group.member_count++;
+        } else if (!is_fixed && is_first_of_region(record, i)) {
             group.parts -= least(group.parts, other->share);
+        }
     }
     return group;
 }
@@ -395,8 +397,7 @@ static bool fit_floors(struct quota_record *next, step_fn step)
     for (uint32_t i = 0; i < next->member_count; i++) {
         struct quota_member *member = &next->members[i];
         const struct quota_group group = quota_group_of(next, member);
-        uint32_t floor = group.parts / (QUOTA_WHOLE / QUOTA_FLOORS) /
-                         (uint32_t)__builtin_popcount(group.members);
+        uint32_t floor = group.parts / (QUOTA_WHOLE / QUOTA_FLOORS) / group.member_count;
         is_changed |= step(&member->shared, least(floor, QUOTA_WHOLE / next->member_count));
         is_changed |=
             step(&member->regional, QUOTA_FLOORS / region_member_count(next, member));

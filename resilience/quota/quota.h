@@ -20,12 +20,13 @@
 #define GW_RESILIENCE_QUOTA_QUOTA_H
 
 #include "base/buffer.h"
+#include "base/cluster/cluster_size.h"
 
 #define QUOTA_WHOLE  1000000u          /* parts of a limit */
 #define QUOTA_FLOORS (QUOTA_WHOLE / 4) /* of all nodes together */
 #define QUOTA_SPREAD 16u               /* ranges of limits that the whole cluster shares */
 #define QUOTA_RANGES (QUOTA_SPREAD + 32u) /* and one for each region */
-#define QUOTA_NODES  32u
+#define QUOTA_NODES  ((unsigned)CLUSTER_MEMBERS_MAX)
 
 #define QUOTA_BY_DEMAND UINT32_MAX /* a region without a fixed share */
 #define QUOTA_GATHER_MS 1500 /* first owners are chosen from the nodes heard by then */
@@ -84,7 +85,8 @@ struct quota_times quota_times_of(const struct quota_record *record);
 /* A group of nodes that share a part of the cluster's limits: those of a region with a
  * fixed share, or all the others, which share the rest. */
 struct quota_group {
-    uint32_t members; /* bits, by index in the record */
+    struct member_set members; /* by index in the record */
+    uint32_t member_count;
     uint32_t parts;
 };
 struct quota_group quota_group_of(const struct quota_record *record,

@@ -14,7 +14,7 @@
 #define LEASE_REQUEST_MS 400
 
 /* All nodes, including those that the record does not list. */
-#define EVERYBODY ((struct quota_group){UINT32_MAX, QUOTA_WHOLE})
+#define EVERYBODY ((struct quota_group){.parts = QUOTA_WHOLE})
 
 struct pool {
     uint64_t tokens, at_ms; /* parts x us */
@@ -236,7 +236,8 @@ static bool is_within(const struct quota_owner *owner, struct quota_group group,
     if (group.parts == QUOTA_WHOLE)
         return true;
     const struct quota_member *member = quota_member_of(&owner->record, node);
-    return member != NULL && (group.members >> (member - owner->record.members) & 1) != 0;
+    return member != NULL &&
+           member_set_has(&group.members, (size_t)(member - owner->record.members));
 }
 
 /* The parts of a group that its nodes do not use, counting `besides` as unused. */
@@ -246,7 +247,7 @@ static uint64_t left_by(struct quota_owner *owner, struct entry *entry,
     uint64_t sum = 0;
 
     for (uint32_t i = 0; i < owner->record.member_count; i++) {
-        if ((group.members >> i & 1) != 0)
+        if (group.parts == QUOTA_WHOLE || member_set_has(&group.members, i))
             sum += in_use(owner, entry, owner->record.members[i].node, now_ms);
     }
     for (uint32_t i = 0; group.parts == QUOTA_WHOLE && i < entry->count; i++) {

@@ -2,11 +2,12 @@
 #ifndef GW_RESILIENCE_QUOTA_USAGE_ITEM_H
 #define GW_RESILIENCE_QUOTA_USAGE_ITEM_H
 
+#include "base/cluster/cluster_size.h"
 #include "base/unpack.h"
 #include "resilience/quota/bucket.h"
 
 #define USAGE_ITEMS 2048u /* in one report or checkpoint */
-#define USAGE_NODES 32u
+#define USAGE_NODES ((unsigned)CLUSTER_MEMBERS_MAX)
 
 /* Numbers are part of the stored format. When a checkpoint page is full, lower ones are
  * dropped first. */

@@ -12,14 +12,16 @@ void reachability_lead(struct reachability *reachability)
 static bool is_present(const struct reachability_site *sites, uint32_t count,
                        struct slice region)
 {
-    uint32_t heard = 0;
+    struct member_set heard = {0};
 
     for (uint32_t i = 0; i < count; i++) {
-        if (sites[i].is_heard)
-            heard |= sites[i].hears | 1u << i;
+        if (!sites[i].is_heard)
+            continue;
+        member_set_add(&heard, i);
+        member_set_merge(&heard, &sites[i].hears);
     }
     for (uint32_t i = 0; i < count; i++) {
-        if ((heard & 1u << i) != 0 && slice_equal(sites[i].region, region))
+        if (member_set_has(&heard, i) && slice_equal(sites[i].region, region))
             return true;
     }
     return false;

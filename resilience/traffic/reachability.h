@@ -7,15 +7,16 @@
 #ifndef GW_RESILIENCE_TRAFFIC_REACHABILITY_H
 #define GW_RESILIENCE_TRAFFIC_REACHABILITY_H
 
+#include "base/cluster/cluster_size.h"
 #include "resilience/traffic/region.h"
 
-#define REACHABILITY_SITES_MAX 32
+#define REACHABILITY_SITES_MAX CLUSTER_MEMBERS_MAX
 
 /* A node, the leader itself and witnesses included. */
 struct reachability_site {
     struct slice region;
-    bool is_heard;  /* by the leader, lately; itself: always */
-    uint32_t hears; /* the nodes that it heard recently, as bits by list index */
+    bool is_heard;           /* by the leader, lately; itself: always */
+    struct member_set hears; /* the nodes that it heard recently */
 };
 
 struct reachability_region {

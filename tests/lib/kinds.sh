@@ -163,14 +163,24 @@ one_name_each() { # PRESET
     for each in $twice; do result "not ok names: '$each' stands for two things"; done
 }
 
+run_sim_large() { # PRESET
+    if timeout -k 5 600 "build/$1/tests/sim/sim_large" --schedule tests/sim/large/250-members.txt >"$results/large.log" 2>&1 </dev/null; then
+        result "ok sim large: $(grep '^members ' "$results/large.log")"
+    else
+        result "not ok sim large: see $results/large.log"
+    fi
+}
+
 step_sim_quick() {
-    test_build release sim sim_quota || return 0
+    test_build release sim sim_quota sim_large || return 0
     run_sim release --schedules tests/sim/schedules --seeds 80 --upstream-seeds 20
     run_sim_quota release --seeds 10
+    run_sim_large release
 }
 
 step_sim() {
-    test_build release sim sim_quota || return 0
+    test_build release sim sim_quota sim_large || return 0
+    run_sim_large release
     simulate
 }
 

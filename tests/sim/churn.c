@@ -216,7 +216,7 @@ static struct node_record record_for(const struct sim *sim, int slot, uint64_t i
                                 .name = slice_from_string(text[0]),
                                 .region = sim->schedule->services > 0
                                               ? health_region_name(health_region(sim, slot))
-                                              : slice_from_string(regions[slot - 1]),
+                                              : slice_from_string(regions[(slot - 1) % 7]),
                                 .peer = slice_from_string(text[1]),
                                 .role = SLICE("auto"),
                                 .joined_ms = SIM_WALL_MS};

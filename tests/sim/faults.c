@@ -37,9 +37,12 @@ static bool crash_many(struct sim *sim, const struct fault *fault)
     bool any = false;
 
     for (int i = 1; i <= SCHEDULE_SLOTS; i++) {
-        enum crash_kind kind = fault->amount >> (i + 8) & 1 ? CRASH_POWER : CRASH_PROCESS;
-        if (fault->amount >> i & 1)
-            any = crash(&sim->nodes[i], kind, fault->for_ms + 37 * (uint64_t)i) || any;
+        enum crash_kind kind =
+            fault->amount >> (schedule_bit(i) + 8) & 1 ? CRASH_POWER : CRASH_PROCESS;
+        if (fault->amount >> schedule_bit(i) & 1)
+            any = crash(&sim->nodes[i], kind,
+                        fault->for_ms + 37 * (uint64_t)schedule_bit(i)) ||
+                  any;
     }
     return any;
 }

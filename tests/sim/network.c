@@ -133,7 +133,7 @@ static void cut_sides(struct sim *sim, unsigned side)
 {
     for (int i = 1; i <= SCHEDULE_SLOTS; i++) {
         for (int j = 1; j <= SCHEDULE_SLOTS; j++) {
-            if ((side >> i & 1) != (side >> j & 1))
+            if ((side >> schedule_bit(i) & 1) != (side >> schedule_bit(j) & 1))
                 cut(sim, i, j);
         }
     }
@@ -161,7 +161,8 @@ static void cut_bridge(struct sim *sim, int bridge, unsigned side)
 {
     for (int i = 1; i <= SCHEDULE_SLOTS; i++) {
         for (int j = 1; j <= SCHEDULE_SLOTS; j++) {
-            if (i != bridge && j != bridge && (side >> i & 1) != (side >> j & 1))
+            if (i != bridge && j != bridge &&
+                (side >> schedule_bit(i) & 1) != (side >> schedule_bit(j) & 1))
                 cut(sim, i, j);
         }
     }
@@ -185,7 +186,7 @@ static unsigned region_bits(const struct sim *sim, int slot)
     unsigned bits = 0;
 
     for (int i = 1; i <= SCHEDULE_SLOTS; i++)
-        bits |= (unsigned)(region_of(sim, i) == region_of(sim, slot)) << i;
+        bits |= (unsigned)(region_of(sim, i) == region_of(sim, slot)) << schedule_bit(i);
     return bits;
 }
 
@@ -196,7 +197,7 @@ static void shape(struct sim *sim, const struct fault *fault, int a)
     switch (fault->kind) {
     case FAULT_ISOLATE:
     case FAULT_ISOLATE_LEADER:
-        cut_sides(sim, 1u << a);
+        cut_sides(sim, 1u << schedule_bit(a));
         break;
     case FAULT_HALVES:
         cut_sides(sim, (unsigned)amount);

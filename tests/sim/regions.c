@@ -53,7 +53,8 @@ static uint32_t sites_of(const struct sim_node *leader,
                         (leader->heard_us[slots[i]] + FRESH_US > sim->now_us &&
                          is_heard(sim, slots[i], leader->slot))};
         for (uint32_t k = 0; k < count; k++)
-            sites[i].hears |= (uint32_t)is_heard(sim, slots[k], slots[i]) << k;
+            if (is_heard(sim, slots[k], slots[i]))
+                member_set_add(&sites[i].hears, k);
     }
     return count;
 }

@@ -11,7 +11,10 @@
 #include <stddef.h>
 #include <stdio.h>
 
-#define SCHEDULE_SLOTS    7
+#ifndef SCHEDULE_SLOTS /* sim_large has 250 */
+#define SCHEDULE_SLOTS 7
+#endif
+#define SCHEDULE_IS_LARGE (SCHEDULE_SLOTS > 7)
 #define SCHEDULE_SERVICES 6 /* the maximum, which also enables egress checks */
 
 enum fault_kind {
@@ -100,6 +103,13 @@ struct schedule_aim {
     char injected_bug[64], beside[64]; /* "": none */
     unsigned tries;
 };
+
+/* The bit of a machine in a fault's mask. The machines of a large cluster share the bits,
+ * and those that share one are in the same region. */
+static inline int schedule_bit(int slot)
+{
+    return (slot - 1) % 30 + 1;
+}
 
 const char *fault_name(enum fault_kind kind);
 void schedule_draw(uint64_t seed, uint64_t seconds, struct schedule *ret_schedule);

@@ -148,6 +148,13 @@ struct sim_link {
     uint64_t delay_us;
 };
 
+struct sim_leader_load {
+    uint64_t term; /* of the last sample */
+    struct sim_load_sample {
+        uint64_t us, messages, entries;
+    } last, busy, idle; /* the counters at the last sample, and two sums of differences */
+};
+
 struct sim {
     const struct schedule *schedule;
     bool is_loud;
@@ -188,6 +195,8 @@ struct sim {
     int64_t log_time_floor; /* checks.c */
     bool has_log_time_floor;
     uint64_t quiet_last, quiet_term;
+
+    struct sim_leader_load leader_load;
 
     int violations;
     struct sim_counts {
@@ -260,6 +269,10 @@ void client_check_end(struct sim *sim);
 void fault_begin(struct sim *sim, size_t index);
 void fault_end(struct sim *sim, size_t index);
 void fault_end_all(struct sim *sim);
+
+/* leader_load.c: for sim_large */
+void leader_load_sample(struct sim *sim);
+void leader_load_check(struct sim *sim);
 
 /* checks.c */
 void check_apply(struct sim_node *node, struct txn *txn, uint64_t index,

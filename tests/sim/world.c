@@ -14,7 +14,8 @@
 #define SILENT_US      3000000
 #define IDLE_US        2000000
 #define VIOLATIONS_MAX 4
-#define CLIENTS_SLOWER 10 /* where most is about upstreams, whose runs take longer */
+#define CLIENTS_SLOWER \
+    10 /* with upstreams or many machines, because those runs take longer */
 /* Breakers take longer: the longest time open, a minute under suspicion, a ramp; and then
  * again a minute until that suspicion is forgotten. */
 #define CLOSED_US 240000000
@@ -132,10 +133,12 @@ static void trace(struct sim *sim, const struct sim_event *event)
 /* ---- the beginning ---- */
 
 /* Every founder begins with the same log: the configuration, then the commands that make
- * the cluster and its members. Their ids are the indices of those. */
+ * the cluster and its members. Their ids are the indices of those. The stored format is
+ * raised after the last founder, or after as many as the first format allows. */
 static void found(struct sim *sim)
 {
     unsigned count = sim->schedule->founders;
+    const unsigned format_at = count < CLUSTER_SMALL_MAX ? count : CLUSTER_SMALL_MAX;
     struct store_entry entries[SCHEDULE_SLOTS + 1];
     struct buffer commands[SCHEDULE_SLOTS + 1];
     const struct command_header header = {.wall_ms = 1};
@@ -145,15 +148,18 @@ static void found(struct sim *sim)
     raft_configuration_init(&conf);
     for (unsigned i = 0; i < count; i++) {
         char address[16];
-        sim->nodes[i + 1].id = i == 0 ? 1 : 2 + i;
-        snprintf(address, sizeof address, "%u", i == 0 ? 1 : 2 + i);
-        if (raft_configuration_add(&conf, sim->nodes[i + 1].id, address, RAFT_VOTER) != 0)
+        const unsigned at = i + (i >= format_at), id = i == 0 ? 1 : 2 + at;
+        const int role =
+            SCHEDULE_IS_LARGE && i >= sim->schedule->voters ? RAFT_STANDBY : RAFT_VOTER;
+        sim->nodes[i + 1].id = id;
+        snprintf(address, sizeof address, "%u", id);
+        if (raft_configuration_add(&conf, sim->nodes[i + 1].id, address, role) != 0)
             abort();
-        buffer_init(&commands[i], 0);
-        churn_new_cluster(sim, (int)i + 1, &commands[i]);
+        buffer_init(&commands[at], 0);
+        churn_new_cluster(sim, (int)i + 1, &commands[at]);
     }
-    buffer_init(&commands[count], 0);
-    if (!format_encode(&commands[count], &header, FORMAT_NEWEST))
+    buffer_init(&commands[format_at], 0);
+    if (!format_encode(&commands[format_at], &header, FORMAT_NEWEST))
         abort();
     for (unsigned i = 0; i <= count; i++)
         entries[i] = (struct store_entry){.type = STORE_COMMAND,
@@ -275,8 +281,10 @@ static void run_events(struct sim *sim)
         switch (event.type) {
         case SIM_CLIENT:
             client_turn(sim, event.node);
-            event.at_us = sim->now_us + sim_between(sim, 5000, 80000) *
-                                            (sim->upstreams != NULL ? CLIENTS_SLOWER : 1);
+            event.at_us =
+                sim->now_us +
+                sim_between(sim, 5000, 80000) *
+                    (sim->upstreams != NULL || SCHEDULE_IS_LARGE ? CLIENTS_SLOWER : 1);
             sim_push(sim, event);
             break;
         case SIM_READ:
@@ -284,6 +292,8 @@ static void run_events(struct sim *sim)
             break;
         case SIM_OPERATOR:
             churn_turn(sim);
+            if (SCHEDULE_IS_LARGE)
+                leader_load_sample(sim);
             event.at_us = sim->now_us + 100000;
             sim_push(sim, event);
             break;
@@ -306,6 +316,8 @@ static void run_events(struct sim *sim)
             check_logs(sim);
             check_end(sim);
             client_check_end(sim);
+            if (SCHEDULE_IS_LARGE)
+                leader_load_check(sim);
             return;
         default:
             node_event(&sim->nodes[event.node], &event);

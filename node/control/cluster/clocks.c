@@ -108,7 +108,8 @@ static void clocks_observe(struct control *control)
         const struct peer_clock *known = find_clock(clocks_state(control), id);
         uint64_t reported_ms;
         struct unpack_reader reader;
-        if (!peer_status_find(control, id, SLICE("clock"), &reader) ||
+        if (view->peers[i].is_indirect || /* the age of its status is unknown */
+            !peer_status_find(control, id, SLICE("clock"), &reader) ||
             !unpack_read_u64(&reader, &reported_ms) || reported_ms > WALL_MAX_MS)
             continue;
         /* The status from before an outage stays in the view until a new one arrives. */
@@ -134,7 +135,8 @@ bool clocks_are_measured(const struct control *control)
 
     for (unsigned i = 0; view != NULL && i < view->peer_count; i++) {
         const struct member_peer *peer = &view->peers[i];
-        if (!peer->connected || find_clock(clocks_state(control), peer->id) != NULL)
+        if (!peer->connected || peer->is_indirect ||
+            find_clock(clocks_state(control), peer->id) != NULL)
             continue;
         /* An older version sends a status without its time. */
         if (peer->status.size == 0 ||

@@ -32,7 +32,7 @@ void findings_insert(struct findings *findings, const struct finding *finding)
     for (size_t i = 0; i < findings->count; i++) {
         struct finding *item = &findings->items[i];
         if (is_same(item, finding)) {
-            item->reporters |= finding->reporters;
+            member_set_merge(&item->reporters, &finding->reporters);
             return;
         }
         if (item->severity >= least->severity)

@@ -16,7 +16,7 @@ struct finding {
     enum severity severity;
     char condition[32], object[160], fact[320], next[200];
     /* For the finding of a node check: bit N is set if members.lines[N] reports it. */
-    uint64_t reporters;
+    struct member_set reporters;
 };
 
 struct findings {
@@ -31,7 +31,7 @@ struct findings {
         char condition[32];
     } omitted[FINDINGS_OMITTED_MAX];
     size_t omitted_count;
-    uint64_t reporter; /* the bit that findings_add() sets in `reporters` */
+    struct member_set reporter; /* what findings_add() adds to `reporters` */
 };
 
 /* Adds a finding. `condition` is a constant in snake case, such as "clock_skew"; it becomes

@@ -124,7 +124,9 @@ static void find_clones(const struct control *control, struct member_problems *p
     }
 }
 
-/* Without a leader no member can advance, and the missing quorum is the finding. */
+/* Without a leader no member can advance, and the missing quorum is the finding. An
+ * indirect status is refreshed too rarely to show progress, so the voters judge that node.
+ */
 static void sample(const struct control *control, const struct member_line *line,
                    uint64_t furthest_applied, struct member_condition *item)
 {
@@ -132,7 +134,7 @@ static void sample(const struct control *control, const struct member_line *line
     const struct position position = position_of(control, line->id);
 
     item->is_restored = line->is_reachable && position.lost_index != 0;
-    if (leader == 0 || !line->is_reachable || line->is_halted) {
+    if (leader == 0 || !line->is_reachable || line->is_halted || line->is_indirect) {
         item->log = item->applied = (struct progress_watch){0};
         return;
     }

@@ -40,15 +40,11 @@ static bool read_digest(struct unpack_reader *reader, struct member_line *line)
 
 static bool read_hears(struct unpack_reader *reader, struct member_line *line)
 {
-    size_t count;
+    const struct slice rest = reader->rest;
 
-    if (!unpack_read_array(reader, &count) || count > PEER_MAX)
+    if (!unpack_skip(reader, NULL))
         return false;
-    for (size_t i = 0; i < count; i++) {
-        if (!unpack_read_u64(reader, &line->reachable_peers[i]))
-            return false;
-    }
-    line->hears_count = (unsigned)count;
+    line->hears = slice_sub(rest, 0, rest.size - reader->rest.size);
     return true;
 }
 
@@ -122,7 +118,7 @@ static void fill(const struct control *control, uint64_t id, const struct node_e
     const struct member_view *view = control->view;
     const struct replica_server *server = server_of(view, id);
 
-    line->id = id;
+    *line = (struct member_line){.id = id};
     line->node = node;
     line->role = role_of(server, node);
     line->is_voter = server != NULL && server->role == REPLICA_VOTER;
@@ -143,6 +139,7 @@ static void fill(const struct control *control, uint64_t id, const struct node_e
             line->seen_ms = now_ms > peer->seen_ms ? now_ms - peer->seen_ms : 0;
         }
         line->is_reachable = peer != NULL && peer->connected && line->seen_ms < SEEN_MS;
+        line->is_indirect = peer != NULL && peer->is_indirect;
         line->has_status = peer != NULL && read_status(peer->status, line);
     }
     member_problems_fill(control, line);
@@ -161,7 +158,8 @@ static unsigned members_heard(const struct control *control, uint64_t ids[PEER_M
 
     for (unsigned i = 0; view != NULL && i < view->peer_count; i++) {
         const struct member_peer *peer = &view->peers[i];
-        if (peer->connected && peer->seen_ms != 0 && now_ms < peer->seen_ms + SEEN_MS)
+        if (peer->connected && !peer->is_indirect && peer->seen_ms != 0 &&
+            now_ms < peer->seen_ms + SEEN_MS)
             ids[count++] = peer->id;
     }
     return count;
@@ -173,7 +171,7 @@ void members_gather(const struct control *control, struct member_list *ret_list)
     const struct member_view *view = control->view;
     uint64_t furthest = 0;
 
-    memset(list, 0, sizeof *list);
+    list->count = list->voters = list->have = list->reachable = 0;
     for (size_t i = 0; i < control->nodes.count; i++)
         fill(control, control->nodes.items[i].id, &control->nodes.items[i],
              &list->lines[list->count++]);
@@ -201,7 +199,8 @@ void members_gather(const struct control *control, struct member_list *ret_list)
     for (size_t i = 0; i < list->count; i++) {
         struct member_line *line = &list->lines[i];
         const struct replica_server *server = server_of(view, line->id);
-        line->lag = furthest - line->visible;
+        /* The index in an indirect status is too old to compare. */
+        line->lag = line->is_indirect ? 0 : furthest - line->visible;
         /* The leader's own data is newer than a status that is a second old. */
         if (control_is_leader(control) && server != NULL && server->match != 0)
             line->lag =
@@ -211,6 +210,24 @@ void members_gather(const struct control *control, struct member_list *ret_list)
     list->health = !quorum                                 ? "no-quorum"
                    : list->reachable < list->count || ails ? "degraded"
                                                            : "ok";
+}
+
+struct member_set members_heard_by(const struct member_list *list,
+                                   const struct member_line *line)
+{
+    struct member_set heard = {0};
+    struct unpack_reader reader;
+    size_t count;
+    uint64_t id;
+
+    unpack_reader_init(&reader, line->hears);
+    if (line->hears.size == 0 || !unpack_read_array(&reader, &count))
+        return heard;
+    for (; count > 0 && unpack_read_u64(&reader, &id); count--)
+        for (size_t i = 0; i < list->count; i++)
+            if (list->lines[i].id == id)
+                member_set_add(&heard, i);
+    return heard;
 }
 
 void members_emit(struct json_writer *writer, const struct member_list *list)

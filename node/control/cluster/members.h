@@ -23,6 +23,7 @@ struct member_line {
     uint64_t seen_ms; /* the time since its last message */
     bool was_seen;
     bool is_voter;
+    bool is_indirect; /* see struct member_peer */
 
     /* From its last status message. */
     bool is_halted, is_low; /* its disk has failed, or is low on space */
@@ -32,8 +33,7 @@ struct member_line {
     uint64_t digest; /* of its state at `visible` */
     struct load_report load;
     uint64_t responded, failed, probes; /* since it started */
-    unsigned hears_count;
-    uint64_t reachable_peers[PEER_MAX]; /* the IDs of the peers that it reaches */
+    struct slice hears; /* a packed array of the IDs of the peers that it reaches */
 };
 
 struct member_list {
@@ -43,8 +43,11 @@ struct member_list {
     const char *health;               /* "ok", "degraded" or "no-quorum" */
 };
 
-/* The lines borrow the records in `control->nodes`. */
+/* The lines borrow from `control->nodes` and `control->view`. */
 void members_gather(const struct control *control, struct member_list *ret_list);
+/* The members that one member reaches, by its last status. */
+struct member_set members_heard_by(const struct member_list *list,
+                                   const struct member_line *line);
 /* Emits the list as an array. */
 void members_emit(struct json_writer *writer, const struct member_list *list);
 

@@ -9,9 +9,9 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#define STATE_MAX_BYTES (1u << 20)
-#define RESUME_MS       5000  /* to reconnect and to learn the leader */
-#define ABSENCE_MS      10000 /* after that, a restarting peer counts as down */
+#define STATE_MAX_BYTES (8u << 20) /* holds the largest status of every member */
+#define RESUME_MS       5000       /* to reconnect and to learn the leader */
+#define ABSENCE_MS      10000      /* after that, a restarting peer counts as down */
 
 static struct {
     bool is_resumed, was_ready;

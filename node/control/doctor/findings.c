@@ -16,8 +16,6 @@
 #define REUSE_FACTOR       50
 #define REUSE_MAX_US       900000
 
-_Static_assert(PEER_MAX <= 64, "a finding has one bit for each member");
-
 static void run_cluster_checks(struct findings *findings)
 {
 #define CLUSTER_CHECK(function) function(findings);
@@ -160,7 +158,8 @@ struct findings *findings_collect(struct control *control)
     run_cluster_checks(findings);
     for (size_t i = 0; i < findings->members.count; i++) {
         const struct member_line *line = &findings->members.lines[i];
-        findings->reporter = UINT64_C(1) << i;
+        findings->reporter = (struct member_set){0};
+        member_set_add(&findings->reporter, i);
         if (line->id == control->options.identity.node_id)
             run_node_checks(findings);
         else if (line->is_reachable)
@@ -211,7 +210,8 @@ static void emit_finding(struct json_writer *writer, const struct findings *find
     json_write_key(writer, "nodes");
     json_write_array(writer);
     for (size_t i = 0; i < findings->members.count; i++)
-        if ((finding->reporters >> i & 1) != 0 && findings->members.lines[i].node != NULL)
+        if (member_set_has(&finding->reporters, i) &&
+            findings->members.lines[i].node != NULL)
             json_write_cstring(writer, findings->members.lines[i].node->name);
     json_write_array_end(writer);
     json_write_object_end(writer);

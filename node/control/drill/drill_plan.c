@@ -12,10 +12,11 @@
 
 #define STALL_MS      4000 /* per write: far more than a leader may take */
 #define ENDPOINTS_MAX 16   /* every node arms each of them */
+#define CUT_NODES_MAX 32   /* every remaining node arms a fault for each of them */
 
-_Static_assert(PEER_MAX / 2 * (PEER_MAX - PEER_MAX / 2) <= DRILL_FAULTS_MAX,
-               "a drill has room for the links of any cut");
-_Static_assert(FAULTS_MAX + PEER_MAX <= FAULTS_ARMED_MAX &&
+_Static_assert(CLUSTER_SMALL_MAX / 2 * (CLUSTER_SMALL_MAX / 2) <= DRILL_FAULTS_MAX,
+               "a drill has room for the links of any cut of a small cluster");
+_Static_assert(FAULTS_MAX + CUT_NODES_MAX <= FAULTS_ARMED_MAX &&
                    FAULTS_MAX + ENDPOINTS_MAX <= FAULTS_ARMED_MAX,
                "a node has room for its part of a drill, beside faults made by hand");
 
@@ -58,7 +59,17 @@ static bool add_fault(struct planning *planning, const struct fault_record *faul
 static bool cut(struct planning *planning, unsigned directions)
 {
     const struct member_list *list = &planning->list;
+    unsigned out = 0;
 
+    for (size_t i = 0; i < list->count; i++)
+        out += planning->is_out[i];
+    if (out > CUT_NODES_MAX) {
+        request_fail(planning->request, GW_CONFLICT,
+                     "the drill would cut off %u nodes, and the limit is %d: choose a "
+                     "smaller region",
+                     out, CUT_NODES_MAX);
+        return false;
+    }
     for (size_t i = 0; i < list->count; i++) {
         for (size_t k = 0; k < list->count && !planning->is_out[i]; k++) {
             if (planning->is_out[k] &&

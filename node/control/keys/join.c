@@ -271,6 +271,10 @@ static bool may_join(struct joining *joining, const struct joining_request *wish
         /* The token may be in an entry that this leader has not applied yet, such as
          * the founder's first. */
         refuse(joining, GW_NOT_LEADER, "the leader was only just elected: try again");
+    else if (strcmp(why, JOINING_SMALL_CLUSTER_FULL) == 0)
+        refuse(joining, code,
+               "the cluster has 32 nodes, and more need stored format 7: upgrade every "
+               "node, then run gwctl cluster upgrade finalize");
     else
         refuse(joining, code, why);
     return false;

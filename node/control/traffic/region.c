@@ -293,12 +293,7 @@ static void observe_regions(struct control *control, struct region_act *act,
             .region = slice_from_string(is_gateway ? line->node->region : ""),
             .is_heard = line->is_reachable ||
                         hot_restart_state_is_peer_restarting(control, line->id)};
-        for (size_t j = 0; j < list.count && j < REACHABILITY_SITES_MAX; j++) {
-            for (unsigned k = 0; k < line->hears_count; k++) {
-                if (line->reachable_peers[k] == list.lines[j].id)
-                    site->hears |= 1u << j;
-            }
-        }
+        site->hears = members_heard_by(&list, line);
     }
     take_loads(act, &list);
     for (uint32_t i = 0; i < act->observation_count; i++)

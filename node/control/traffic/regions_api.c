@@ -132,6 +132,7 @@ static bool hears_region(const struct control *control, const struct member_list
                          const struct member_line *line, struct slice region)
 {
     bool is_self = line->id == control->options.identity.node_id, hears = false;
+    const struct member_set heard = members_heard_by(list, line);
 
     for (size_t i = 0; i < list->count; i++) {
         const struct member_line *other = &list->lines[i];
@@ -139,8 +140,10 @@ static bool hears_region(const struct control *control, const struct member_list
             !slice_equal(slice_from_string(other->node->region), region))
             continue;
         hears |= other == line || (is_self && other->is_reachable);
-        for (unsigned k = 0; k < line->hears_count; k++)
-            hears |= line->reachable_peers[k] == other->id;
+        hears |= member_set_has(&heard, (size_t)(other - list->lines));
+        /* A standby of a large cluster has no links to the other standbys. */
+        hears |= list->count > CLUSTER_SMALL_MAX && !line->is_voter && !other->is_voter &&
+                 line->is_reachable && other->is_reachable;
     }
     return hears;
 }

@@ -163,7 +163,7 @@ static bool write_node_table(struct control *control, uint64_t now_ms)
     const struct headroom_limits limits = limits_of(control);
     bool has_company = false;
 
-    memset(node_table, 0, sizeof *node_table);
+    node_table->count = 0;
     node_table->is_stranded = steering->is_stranded;
     steering->in_flight = steering->shares = 0;
     for (size_t i = 0; i < control->nodes.count && !control->is_removed; i++) {
@@ -173,6 +173,7 @@ static bool write_node_table(struct control *control, uint64_t now_ms)
         if (nodes_is_witness(entry))
             continue;
         struct node_table_node *node = &node_table->nodes[node_table->count++];
+        memset(node, 0, sizeof *node); /* compared as bytes */
         node->id = entry->id;
         memcpy(node->name, entry->name, sizeof node->name);
         memcpy(node->region, entry->region, sizeof node->region);
@@ -488,14 +489,14 @@ void steering_update(struct control *control)
         return;
     if (!has_settled(control, now_ms))
         steering->next.count = 0; /* until then, leave queries to other servers */
-    bool is_same =
-        slice_equal(slice_of(&steering->next, sizeof steering->next),
-                    slice_of(&steering->published, sizeof steering->published)) &&
-        strcmp(steering->line, steering->told_line) == 0;
+    bool is_same = slice_equal(slice_of(&steering->next, node_table_size(&steering->next)),
+                               slice_of(&steering->published,
+                                        node_table_size(&steering->published))) &&
+                   strcmp(steering->line, steering->told_line) == 0;
     if (is_same ||
         !responder_set_node_table(steering->responder, &steering->next, steering->line))
         return;
-    memcpy(&steering->published, &steering->next, sizeof steering->published);
+    memcpy(&steering->published, &steering->next, node_table_size(&steering->next));
     memcpy(steering->told_line, steering->line, sizeof steering->told_line);
 }
 

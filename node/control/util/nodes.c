@@ -5,6 +5,7 @@
 #include "base/hash.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 
 static void copy(char *out, size_t size, struct slice text)
 {
@@ -39,15 +40,11 @@ static bool take_node(void *owner, struct slice key, const struct record *record
     return true;
 }
 
-static void sort_by_id(struct nodes *nodes)
+static int by_id(const void *a, const void *b)
 {
-    for (size_t i = 1; i < nodes->count; i++) {
-        for (size_t j = i; j > 0 && nodes->items[j - 1].id > nodes->items[j].id; j--) {
-            struct node_entry swap = nodes->items[j];
-            nodes->items[j] = nodes->items[j - 1];
-            nodes->items[j - 1] = swap;
-        }
-    }
+    const struct node_entry *left = a, *right = b;
+
+    return (left->id > right->id) - (left->id < right->id);
 }
 
 enum result nodes_read(struct env *env, struct nodes *ret_nodes)
@@ -55,7 +52,7 @@ enum result nodes_read(struct env *env, struct nodes *ret_nodes)
     struct txn *txn;
     struct record record;
 
-    memset(ret_nodes, 0, sizeof *ret_nodes);
+    memset(ret_nodes, 0, offsetof(struct nodes, items));
     enum result result = env_begin_read(env, &txn);
     if (result != GW_OK)
         return result;
@@ -72,7 +69,7 @@ enum result nodes_read(struct env *env, struct nodes *ret_nodes)
             copy(ret_nodes->cluster_name, sizeof ret_nodes->cluster_name, cluster.name);
     }
     txn_abort(txn);
-    sort_by_id(ret_nodes);
+    qsort(ret_nodes->items, ret_nodes->count, sizeof ret_nodes->items[0], by_id);
     return result;
 }
 

@@ -18,9 +18,9 @@ struct node_entry {
 struct nodes {
     struct record_state state; /* at the time of the read */
     size_t count;
-    struct node_entry items[PEER_MAX];
     char cluster_name[64];
-    uint64_t format; /* the stored format */
+    uint64_t format;                   /* the stored format */
+    struct node_entry items[PEER_MAX]; /* last: only the first `count` are initialized */
 };
 
 /* Returns GW_OK or the store's error. */

@@ -141,7 +141,11 @@ void usage_sync_members(struct usage_sync *sync, const struct usage_member *memb
             name_domains(&members[i], sync->domains);
             continue;
         }
-        const struct usage_peer *known = peer_of(sync, members[i].node);
+        /* The members rarely change, so a peer is usually at its previous index. */
+        const struct usage_peer *known =
+            peer_count < sync->peer_count && sync->peers[peer_count].node == members[i].node
+                ? &sync->peers[peer_count]
+                : peer_of(sync, members[i].node);
         peers[peer_count] =
             known != NULL ? *known : (struct usage_peer){.node = members[i].node};
         name_domains(&members[i], peers[peer_count++].domains);

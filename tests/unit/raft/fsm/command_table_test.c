@@ -1,4 +1,5 @@
 /* Node and token commands: which nodes may join, under which name, and what is stored. */
+#include "raft/fsm/system.h"
 #include "tests/unit/raft/machine.h"
 
 #include "raft/fsm/node_record.h"
@@ -75,20 +76,41 @@ static void a_token_lets_in_as_many_as_it_says(void **state)
     m_deinit(&m);
 }
 
-static void there_is_room_for_so_many_nodes_and_no_more(void **state)
+static void join_nodes(struct machine *m, int first, int end)
+{
+    char name[16];
+
+    for (int i = first; i < end; i++) {
+        snprintf(name, sizeof name, "node-%d", i);
+        assert_int_equal(m_join(m, name, SLICE("tok"), HASH, 100), GW_OK);
+    }
+}
+
+static void set_format(struct machine *m, uint64_t format)
+{
+    struct buffer command;
+
+    buffer_init(&command, 0);
+    assert_true(format_encode(&command, &(struct command_header){.wall_ms = 1}, format));
+    assert_int_equal(m_apply(m, &command), GW_OK);
+}
+
+static void a_cluster_holds_32_nodes_before_format_7_and_250_from_then_on(void **state)
 {
     struct machine m;
-    char name[16];
 
     (void)state;
     m_init(&m);
-    m_create(&m, NODES_LIMIT + 1, 5000);
-    for (int i = 1; i < NODES_LIMIT; i++) { /* and the founder */
-        snprintf(name, sizeof name, "node-%d", i);
-        assert_int_equal(m_join(&m, name, SLICE("tok"), HASH, 100), GW_OK);
-    }
+    m_create(&m, 300, 5000);
+    set_format(&m, 6);
+    join_nodes(&m, 1, 32); /* and the founder */
     assert_int_equal(m_join(&m, "one-more", SLICE("tok"), HASH, 100), GW_CONFLICT);
-    assert_true(m_says(&m, "32 nodes"));
+    assert_true(m_says(
+        &m, "the cluster has 32 nodes, the most there can be; run gwctl cluster remove"));
+    set_format(&m, 7);
+    join_nodes(&m, 32, 250);
+    assert_int_equal(m_join(&m, "one-more", SLICE("tok"), HASH, 100), GW_CONFLICT);
+    assert_true(m_says(&m, "the cluster has 250 nodes"));
     m_deinit(&m);
 }
 
@@ -347,7 +369,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_token_lets_in_as_many_as_it_says),
-        cmocka_unit_test(there_is_room_for_so_many_nodes_and_no_more),
+        cmocka_unit_test(a_cluster_holds_32_nodes_before_format_7_and_250_from_then_on),
         cmocka_unit_test(a_wrong_unknown_expired_or_revoked_token_says_which),
         cmocka_unit_test(a_name_is_free_again_after_remove),
         cmocka_unit_test(a_joiner_takes_the_place_of_the_node_of_its_name),

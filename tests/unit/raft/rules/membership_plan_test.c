@@ -600,9 +600,41 @@ static void any_history_ends_in_shape_and_never_below_a_quorum(void **state)
     }
 }
 
+/* An older program cannot decode a configuration of 33 servers. */
+static void a_replaced_server_leaves_a_full_configuration_first(void **state)
+{
+    static const unsigned sizes[] = {32, 250};
+    const struct membership_plan_options one_voter = {
+        .voters = 1, .stable_ms = 1000, .grow_ms = 1000, .replace_ms = 1000};
+
+    (void)state;
+    for (size_t k = 0; k < 2; k++) {
+        struct replica_view view = {
+            .state = REPLICA_LEADER, .leader = 1, .server_count = sizes[k]};
+        struct membership_plan_node records[MEMBERSHIP_PLAN_NODES];
+        struct membership_plan memory = {.count = 0};
+
+        for (unsigned i = 0; i < sizes[k]; i++) {
+            view.servers[i] =
+                (struct replica_server){i + 1, i == 0 ? REPLICA_VOTER : REPLICA_STANDBY};
+            records[i] = (struct membership_plan_node){.id = i + 1, .reachable = true};
+        }
+        records[sizes[k] - 1].id = 1000;
+        struct membership_plan_change change =
+            membership_plan_next(&memory, &one_voter, &view, records, sizes[k], 1);
+        assert_int_equal(change.step, MEMBERSHIP_PLAN_REMOVE);
+        assert_int_equal(change.id, sizes[k]);
+        view.server_count--;
+        change = membership_plan_next(&memory, &one_voter, &view, records, sizes[k], 2);
+        assert_int_equal(change.step, MEMBERSHIP_PLAN_ADD);
+        assert_int_equal(change.id, 1000);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_replaced_server_leaves_a_full_configuration_first),
         cmocka_unit_test(a_new_node_is_added_and_then_made_a_standby),
         cmocka_unit_test(two_members_keep_one_voter),
         cmocka_unit_test(the_third_member_lets_both_grow_into_voters),

@@ -2,6 +2,8 @@
  * this is a member with a valid certificate. Node 1 listens, and node 2 is a bare link. */
 #include "raft/transport/peers.h"
 
+#include "base/unpack.h"
+
 #include <setjmp.h>
 #include <stdarg.h>
 
@@ -24,7 +26,7 @@ static X509 *certificate;
 /* What node 1 made of it. */
 static size_t messages, statuses, forwards, joins;
 /* What node 2 was told. */
-static size_t removals;
+static size_t removals, status_responses, status_response_size;
 
 /* ---- node 1's owner ---- */
 
@@ -80,8 +82,12 @@ static enum result on_hello(struct link *link, const struct hello *hello, void *
 
 static enum result on_frame(struct link *link, uint8_t type, struct slice body, void *owner)
 {
-    (void)link, (void)body, (void)owner;
+    (void)link, (void)owner;
     removals += type == PEER_REMOVED;
+    if (type == PEER_STATUSES) {
+        status_responses++;
+        status_response_size = body.size;
+    }
     return GW_OK;
 }
 
@@ -122,7 +128,7 @@ static int set_up(void **state)
     struct error err;
 
     (void)state;
-    messages = statuses = forwards = joins = removals = 0;
+    messages = statuses = forwards = joins = removals = status_responses = 0;
     is_closed = is_said = is_first_closed = false;
     theirs = hello_of(2);
     uv_loop_init(&uv);
@@ -439,10 +445,133 @@ static int cast_down(void **state)
 
 #define STORY(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
+/* ---- large clusters ---- */
+
+/* Nodes 1 to `count`. Their address is this node's own, where a dial is harmless. */
+static void set_members(size_t count, uint64_t voter)
+{
+    static struct member_node nodes[PEER_MAX];
+    const struct replica_view view = {.server_count = 1,
+                                      .servers = {{voter, REPLICA_VOTER}}};
+
+    for (size_t i = 0; i < count; i++) {
+        nodes[i].id = i + 1;
+        snprintf(nodes[i].address, sizeof nodes[i].address, "%s", where);
+    }
+    peers_nodes(&peers, nodes, count, count);
+    peers_roles(&peers, &view);
+    peers_tick(&peers, loop_now_ms(&loop));
+}
+
+static void every_node_of_a_small_cluster_dials_all_others(void **state)
+{
+    (void)state;
+    set_members(32, 2);
+    assert_int_equal(peers.link_count, 2 * 31);
+}
+
+static void a_standby_of_a_large_cluster_dials_other_standbys_on_demand(void **state)
+{
+    (void)state;
+    set_members(250, 2);
+    assert_int_equal(peers.link_count, 2);
+    assert_non_null(peers_find(&peers, 2)->dialling[PEER_CONSENSUS]);
+    assert_int_equal(peers_forward(&peers, 250, 1, SLICE("request")), GW_UNREACHABLE);
+    peers_tick(&peers, loop_now_ms(&loop));
+    assert_int_equal(peers.link_count, 3);
+    assert_non_null(peers_find(&peers, 250)->dialling[PEER_BULK]);
+}
+
+static void report_node_40(uint64_t age_ms, bool is_connected, struct slice status)
+{
+    const size_t before = statuses;
+    struct buffer body;
+
+    buffer_init(&body, 0);
+    pack_array(&body, 1);
+    pack_array(&body, 4);
+    pack_u64(&body, 40);
+    pack_u64(&body, age_ms);
+    pack_bool(&body, is_connected);
+    pack_bytes(&body, status);
+    say(PEER_STATUSES, buffer_slice(&body));
+    buffer_deinit(&body);
+    cast_until(&uv, statuses > before);
+}
+
+static void a_standby_learns_of_other_standbys_from_a_voter(void **state)
+{
+    (void)state;
+    open_link(PEER_BULK);
+    set_members(40, 2);
+    const struct peer *peer = peers_find(&peers, 40);
+    assert_false(peers_liveness(&peers, peer).is_connected);
+    report_node_40(0, true, SLICE("first"));
+    assert_true(peers_liveness(&peers, peer).is_connected);
+    assert_true(peers_liveness(&peers, peer).is_indirect);
+    report_node_40(5000, false, SLICE("older")); /* from a voter that lost it */
+    assert_true(peers_liveness(&peers, peer).is_connected);
+    report_node_40(0, false, SLICE(""));
+    assert_false(peers_liveness(&peers, peer).is_connected);
+    assert_true(slice_equal(buffer_slice(&peer->status), SLICE("first")));
+    say(PEER_STATUSES, SLICE("\x91\x91\x01"));
+    cast_until(&uv, is_closed && !is_linked());
+    assert_int_equal(peers.counters.malformed, 1);
+}
+
+static size_t query_node_2(uint32_t summary)
+{
+    const size_t before = status_responses;
+    struct buffer body;
+
+    buffer_init(&body, 0);
+    pack_map(&body, 1);
+    pack_u64(&body, 2);
+    pack_u64(&body, summary);
+    say(PEER_STATUS_QUERY, buffer_slice(&body));
+    buffer_deinit(&body);
+    cast_until(&uv, status_responses > before);
+    return status_response_size;
+}
+
+static void say_status(bool is_ready, uint64_t clock)
+{
+    const size_t before = statuses;
+    struct buffer body;
+
+    buffer_init(&body, 0);
+    pack_map(&body, 2);
+    pack_text(&body, SLICE("ready"));
+    pack_bool(&body, is_ready);
+    pack_text(&body, SLICE("clock"));
+    pack_u64(&body, clock);
+    say(PEER_STATUS, buffer_slice(&body));
+    buffer_deinit(&body);
+    cast_until(&uv, statuses > before);
+}
+
+static void a_voter_sends_a_status_again_when_readiness_changes(void **state)
+{
+    (void)state;
+    open_link(PEER_BULK);
+    set_members(40, 3);
+    say_status(true, 1);
+    const struct peer *peer = peers_find(&peers, 2);
+    const uint32_t summary = peer->summary;
+    say_status(true, 2);
+    assert_true(query_node_2(summary) < peer->status.size);
+    say_status(false, 3);
+    assert_true(query_node_2(summary) > peer->status.size);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         STORY(a_second_hello_ends_the_link),
+        STORY(every_node_of_a_small_cluster_dials_all_others),
+        STORY(a_standby_of_a_large_cluster_dials_other_standbys_on_demand),
+        STORY(a_standby_learns_of_other_standbys_from_a_voter),
+        STORY(a_voter_sends_a_status_again_when_readiness_changes),
         STORY(what_follows_a_second_hello_is_not_heard),
         STORY(frames_of_an_older_link_are_nothing_on_a_new_one),
         STORY(what_is_said_twice_is_as_good_as_once),

@@ -19,11 +19,11 @@ static struct world world_init(void)
 {
     const struct slice ap = SLICE("ap"), eu = SLICE("eu"), us = SLICE("us");
 
-    return (struct world){.sites = {{eu, true, 31},
-                                    {eu, true, 31},
-                                    {us, true, 31},
-                                    {us, true, 31},
-                                    {ap, true, 31}},
+    return (struct world){.sites = {{eu, true, {{31}}},
+                                    {eu, true, {{31}}},
+                                    {us, true, {{31}}},
+                                    {us, true, {{31}}},
+                                    {ap, true, {{31}}}},
                           .regions = {{.name = ap}, {.name = eu}, {.name = us}},
                           .now_ms = 1000};
 }
@@ -58,7 +58,7 @@ static void one_hop_is_enough(void **state)
 
     (void)state;
     /* The leader's region and us are cut from each other; ap hears both. */
-    world.sites[0].hears = world.sites[1].hears = 1 | 2 | 16;
+    world.sites[0].hears.words[0] = world.sites[1].hears.words[0] = 1 | 2 | 16;
     world.sites[2].is_heard = world.sites[3].is_heard = false;
     assert_true(look(&world, 0, SLICE("us")).is_well);
     /* Reports from an unreachable node are not known here. */
@@ -75,7 +75,7 @@ static void silence_counts_from_its_begin_and_ends_at_once(void **state)
     look(&world, 0, SLICE("ap"));
     world.sites[4].is_heard = false;
     for (int i = 0; i < 4; i++)
-        world.sites[i].hears = 15;
+        world.sites[i].hears.words[0] = 15;
     assert_int_equal(look(&world, 1000, SLICE("ap")).absent_ms, 1);
     assert_int_equal(look(&world, 15000, SLICE("ap")).absent_ms, 15000);
     world.sites[4].is_heard = true;
@@ -125,15 +125,15 @@ static void who_has_no_gateway_yet_is_not_missed(void **state)
     struct world world = world_init();
 
     (void)state;
-    world.sites[4] = (struct reachability_site){SLICE("eu"), true, 31};
+    world.sites[4] = (struct reachability_site){SLICE("eu"), true, {{31}}};
     look(&world, 0, SLICE("ap"));
     struct region_observation observation = look(&world, 60000, SLICE("ap"));
     assert_false(observation.is_well);
     assert_int_equal(observation.absent_ms, 0);
     /* The first has joined, and has its time to start. */
-    world.sites[4] = (struct reachability_site){SLICE("ap"), false, 0};
+    world.sites[4] = (struct reachability_site){SLICE("ap"), false, {{0}}};
     for (int i = 0; i < 4; i++)
-        world.sites[i].hears = 15;
+        world.sites[i].hears.words[0] = 15;
     assert_int_equal(look(&world, 1000, SLICE("ap")).absent_ms, 1);
 }
 

@@ -66,10 +66,10 @@ static void a_merge_keeps_the_omitted_findings(void **state)
     for (unsigned i = 0; i < FINDINGS_MAX + 5; i++)
         findings_add(from, SEVERITY_WARNING, i < FINDINGS_MAX ? "kept" : "omitted",
                      "service/s", "", "%u", i);
-    into->reporter = 4;
+    member_set_add(&into->reporter, 200);
     findings_merge(into, from);
     assert_int_equal(into->count, FINDINGS_MAX);
-    assert_int_equal(into->items[0].reporters, 4);
+    assert_memory_equal(&into->items[0].reporters, &into->reporter, sizeof into->reporter);
     assert_int_equal(into->more, 5);
     assert_int_equal(into->omitted_count, 1);
     assert_string_equal(into->omitted[0].condition, "omitted");

@@ -27,7 +27,7 @@ static void nodes_that_were_replaced_make_room(void **state)
     begin(PEER_MAX);
     for (uint64_t i = 0; i < 100; i++) {
         list.lines[0] =
-            (struct member_line){.id = 100 + i, .has_status = true, .responded = 1000};
+            (struct member_line){.id = 1000 + i, .has_status = true, .responded = 1000};
         count(&drill_run, &list, 200 + 400 * i);
         assert_int_equal(drill_run.count_count, PEER_MAX);
         list.lines[0].responded += 2;
