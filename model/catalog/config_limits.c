@@ -145,7 +145,7 @@ static bool sets_anomaly(const struct catalog *catalog, const struct resource *r
     if (resource->kind == KIND_CLUSTER)
         return lists_anomaly(catalog, resource->cluster->defaults.policies.items,
                              resource->cluster->defaults.policies.count);
-    return resource->route->policy.anomaly != NULL ||
+    return resource->route->own_policy->anomaly != NULL ||
            lists_anomaly(catalog, resource->route->policies.items,
                          resource->route->policies.count);
 }

@@ -159,7 +159,7 @@ bool effective_policy(struct arena *arena, const struct catalog *catalog,
         const struct route_spec *spec = route->route;
         if (!lay_list(arena, &effective, catalog, spec->policies.items,
                       spec->policies.count, route, listener) ||
-            !lay(arena, &effective, &spec->policy,
+            !lay(arena, &effective, spec->own_policy,
                  (struct effective_origin){.resource = route}))
             return false;
     }

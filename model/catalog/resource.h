@@ -57,7 +57,7 @@ struct resource {
 static inline const struct policy_spec *resource_policy(const struct resource *resource)
 {
     if (resource != NULL && resource->kind == KIND_ROUTE)
-        return &resource->route->policy;
+        return resource->route->own_policy;
     return resource != NULL && resource->kind == KIND_POLICY ? resource->policy : NULL;
 }
 

@@ -285,7 +285,7 @@ static const struct field fields[] = {
     REF_LIST(14, struct route_spec, policies, "policies", KIND_POLICY,
              .empty = EMPTY_NOT_NULL,
              .help = "Policies to apply, in order, after the Listener's."),
-    INLINE(15, struct route_spec, policy, policy_schema),
+    INLINE(15, struct route_spec, own_policy, policy_schema),
     BOOL(16, struct route_spec, overrides_auth, "overridesAuth", .initial = "false",
          .format = 7,
          .help = "Confirm that this Route's `auth` is meant to weaken or replace the one "
@@ -332,7 +332,7 @@ static uint64_t spec_format(const void *spec)
 {
     const struct route_spec *route = spec;
 
-    return policy_format(&route->policy);
+    return policy_format(route->own_policy);
 }
 
 KIND_TYPE(route, 1, KIND_WITH_SECRETS, .summarize = summarize, .spec_format = spec_format);

@@ -122,8 +122,8 @@ struct route_spec {
     ARRAY(struct slice) upgrades;
     struct bulkhead_spec bulkhead;
     ARRAY(struct slice) policies;
-    struct policy_spec policy; /* sections given inline */
-    bool overrides_auth;       /* its `auth` is meant to be weaker than the inherited one */
+    const struct policy_spec *own_policy; /* sections given inline; never NULL */
+    bool overrides_auth; /* its `auth` is meant to be weaker than the inherited one */
 };
 
 extern const struct schema route_schema;

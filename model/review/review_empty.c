@@ -82,8 +82,10 @@ static void walk(struct review *review, const struct schema *schema, const void 
                      &step);
         else if (field->type == FIELD_SECTION)
             walk(review, field->schema, *(const void *const *)slot, &step);
+        else if (field->type == FIELD_INLINE)
+            walk(review, field->schema, field_inline(slot), parent);
         else
-            walk(review, field->schema, slot, field->type == FIELD_INLINE ? parent : &step);
+            walk(review, field->schema, slot, &step);
     }
 }
 

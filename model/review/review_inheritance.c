@@ -41,7 +41,7 @@ static struct layer route_layer(const struct walk *walk, size_t index)
     const struct route_spec *route = walk->route->route;
 
     return index < route->policies.count ? policy_named(walk, route->policies.items[index])
-                                         : (struct layer){&route->policy, walk->route};
+                                         : (struct layer){route->own_policy, walk->route};
 }
 
 /* The last of the named Policies that has `auth`, or else `fallback`. */
@@ -327,7 +327,7 @@ static void check_route(struct walk *walk, const struct resource *route)
     const struct resource *listener;
 
     if (route->has_holes ||
-        (route->route->policies.count == 0 && route->route->policy.set == 0))
+        (route->route->policies.count == 0 && route->route->own_policy->set == 0))
         return;
     walk->route = route;
     walk->has_warned = false;

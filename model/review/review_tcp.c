@@ -79,7 +79,7 @@ static void check_route(struct review *review)
             catalog_get(review->catalog, KIND_LISTENER, route->match.listeners.items[i]);
         if (listener == NULL || listener->listener->mode != LISTENER_TLS_PASSTHROUGH)
             continue;
-        const char *names = ignored_sections(review, &route->policy);
+        const char *names = ignored_sections(review, route->own_policy);
         names = add_name(review, names, "rewrite", route->rewrite != NULL);
         names = add_name(review, names, "mirror", route->mirror != NULL);
         warn(review, "spec", listener, names);

@@ -69,7 +69,9 @@ static void *make_image(const struct schema *schema)
         if (field->shape != FIELD_ONE) {
             if (field->initial != NULL)
                 set_initial(&arena, field, slot);
-        } else if (field->type == FIELD_STRUCT || field->type == FIELD_INLINE) {
+        } else if (field->type == FIELD_INLINE) {
+            *(const void **)slot = schema_usual(field->schema);
+        } else if (field->type == FIELD_STRUCT) {
             assert(field->item_size == field->schema->size);
             schema_defaults(field->schema, slot);
         } else if (field->type != FIELD_SECTION && field->type != FIELD_RESERVED) {
@@ -105,7 +107,7 @@ const struct field *schema_field(const struct schema *schema, struct slice name,
     for (const struct field *field = schema->fields; field->name != NULL; field++) {
         if (field->type == FIELD_INLINE) {
             const void *inner =
-                object == NULL ? NULL : (const char *)*object + field->offset;
+                object == NULL ? NULL : field_inline((const char *)*object + field->offset);
             const struct field *found = schema_field(field->schema, name, &inner);
             if (found == NULL)
                 continue;
@@ -148,7 +150,7 @@ static void walk(struct reference_walk *walk_, const struct schema *schema,
         const char *slot = (const char *)object + field->offset;
         size_t size = path_size;
         if (field->type == FIELD_INLINE) {
-            walk(walk_, field->schema, slot, path_size);
+            walk(walk_, field->schema, field_inline(slot), path_size);
             continue;
         }
         if (!field_is_set(object, field->number))
@@ -225,7 +227,7 @@ static void walk_blobs(const struct blob_walk *state, const struct schema *schem
         char *slot = (char *)object + field->offset;
         char inner[512];
         if (field->type == FIELD_INLINE) {
-            walk_blobs(state, field->schema, slot, path);
+            walk_blobs(state, field->schema, field_inline(slot), path);
             continue;
         }
         if ((!is_blob && !field->takes_secrets && field->schema == NULL) ||

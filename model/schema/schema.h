@@ -47,7 +47,8 @@ enum field_type {
     FIELD_SECRET,   /* struct blob */
     FIELD_STRUCT,   /* embedded struct: defaults apply when it is left out */
     FIELD_SECTION,  /* pointer to a struct: NULL when it is left out */
-    FIELD_INLINE,   /* embedded struct whose fields are written in its parent */
+    FIELD_INLINE,   /* pointer to a struct whose fields are written in its parent; it
+                       points to schema_usual() if none of them is given */
     FIELD_RESERVED, /* not implemented; using it is an error */
 };
 
@@ -127,6 +128,12 @@ static inline bool field_is_set(const void *object, unsigned number)
     uint64_t set;
     memcpy(&set, object, sizeof set);
     return set >> number & 1;
+}
+
+/* The struct that the member of a FIELD_INLINE points to. */
+static inline void *field_inline(const void *slot)
+{
+    return *(void *const *)slot;
 }
 
 /* --- from a document ------------------------------------------------------ */

@@ -65,9 +65,9 @@ static void move_fields(struct schema_copy *copy, const struct schema *schema,
 
 static void move_value(struct schema_copy *copy, const struct field *field, void *slot)
 {
-    if (field->type == FIELD_STRUCT || field->type == FIELD_INLINE)
+    if (field->type == FIELD_STRUCT)
         move_fields(copy, field->schema, slot);
-    else if (field->type == FIELD_SECTION)
+    else if (field->type == FIELD_SECTION || field->type == FIELD_INLINE)
         *(const void **)slot = schema_copy_object(copy, field->schema, *(void **)slot);
     else if (field->type == FIELD_BLOB || field->type == FIELD_SECRET)
         move_text(copy, &((struct blob *)slot)->value);

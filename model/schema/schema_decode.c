@@ -265,7 +265,7 @@ static const struct field *find(const struct schema *schema, struct slice name,
 {
     for (const struct field *field = schema->fields; field->name != NULL; field++) {
         if (field->type == FIELD_INLINE) {
-            char *inner = *object + field->offset;
+            char *inner = field_inline(*object + field->offset);
             const struct field *found = find(field->schema, name, &inner);
             if (found == NULL)
                 continue;
@@ -395,12 +395,31 @@ static bool is_required(const struct field *field, const struct value *parent)
     return other == NULL || other->type == VALUE_NULL;
 }
 
+/* Gives `object` its own inline structs, since those of the defaults are shared. */
+static bool allocate_inline(struct arena *arena, const struct schema *schema, char *object)
+{
+    for (const struct field *field = schema->fields; field->name != NULL; field++) {
+        if (field->type != FIELD_INLINE)
+            continue;
+        char *inner = arena_alloc(arena, field->schema->size);
+        if (inner == NULL)
+            return false;
+        schema_defaults(field->schema, inner);
+        *(void **)(void *)(object + field->offset) = inner;
+        if (!allocate_inline(arena, field->schema, inner))
+            return false;
+    }
+    return true;
+}
+
 static bool decode_struct(struct decode *decode, const struct schema *schema,
                           const struct value *value, void *object)
 {
     bool ok = true;
     size_t holes = decode->holes;
     schema_defaults(schema, object);
+    if (!allocate_inline(decode->arena, schema, object))
+        return decode_report(decode, value, false, "no_memory", NULL, "out of memory");
     if (schema->noun != NULL)
         label_item(decode, schema, value);
     for (const struct value *v = value->first; v != NULL; v = v->next)

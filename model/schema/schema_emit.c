@@ -182,7 +182,7 @@ static void emit_fields(struct json_writer *writer, const struct schema *schema,
     for (const struct field *field = schema->fields; field->name != NULL; field++) {
         const void *slot = (const char *)object + field->offset;
         if (field->type == FIELD_INLINE) {
-            emit_fields(writer, field->schema, slot, effective);
+            emit_fields(writer, field->schema, field_inline(slot), effective);
             continue;
         }
         bool shown =

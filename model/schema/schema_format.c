@@ -76,7 +76,7 @@ static void walk_object(const struct format_walk *walk, const struct schema *sch
         char inner[512];
 
         if (field->type == FIELD_INLINE) {
-            walk_object(walk, field->schema, slot, path);
+            walk_object(walk, field->schema, field_inline(slot), path);
             continue;
         }
         if (!field_is_set(object, field->number))

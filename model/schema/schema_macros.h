@@ -112,7 +112,7 @@
 #define INLINE(n, s, m, table)                                                   \
     {                                                                            \
         .name = "", .number = n, .type = FIELD_INLINE, .offset = offsetof(s, m), \
-        .item_size = sizeof(ROW_MEMBER(s, m)), .schema = &(table),               \
+        .item_size = sizeof(*ROW_MEMBER(s, m)), .schema = &(table),              \
     }
 #define RESERVED(n, json)                                 \
     {                                                     \

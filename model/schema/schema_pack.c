@@ -60,7 +60,7 @@ static void pack_value(struct buffer *out, const struct field *field, const void
 {
     const ARRAY(char) *run = slot;
     if (field->type == FIELD_INLINE) {
-        schema_pack(out, field->schema, slot);
+        schema_pack(out, field->schema, field_inline(slot));
         return;
     }
     if (field->shape == FIELD_ONE) {
@@ -212,9 +212,9 @@ static bool unpack_scalar(struct unpacker *unpack, const struct field *field, vo
 static bool unpack_one(struct unpacker *unpack, const struct field *field, void *slot,
                        bool *ret_known)
 {
-    if (field->type == FIELD_STRUCT || field->type == FIELD_INLINE)
+    if (field->type == FIELD_STRUCT)
         return unpack_struct(unpack, field->schema, slot);
-    if (field->type != FIELD_SECTION)
+    if (field->type != FIELD_SECTION && field->type != FIELD_INLINE)
         return unpack_scalar(unpack, field, slot, ret_known);
     void *section = arena_alloc(unpack->arena, field->schema->size);
     if (section == NULL) {

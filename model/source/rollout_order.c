@@ -147,7 +147,7 @@ static bool is_protected(const struct catalog *catalog, const struct resource *r
     struct walk walk = {.catalog = catalog};
 
     walk_references(&walk, route, note_guard);
-    return walk.is_protected || has_guard(&spec->policy) || spec->redirect != NULL ||
+    return walk.is_protected || has_guard(spec->own_policy) || spec->redirect != NULL ||
            spec->maintenance != NULL ||
            (spec->respond != NULL && spec->respond->status >= 300);
 }

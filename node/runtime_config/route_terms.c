@@ -166,7 +166,7 @@ static bool collect_route(struct collector *collector, const struct route_spec *
             !collect_fields(collector, &policy_schema, policy->policy, name))
             return false;
     }
-    if (!collect_fields(collector, &policy_schema, &route->policy, SLICE("")) ||
+    if (!collect_fields(collector, &policy_schema, route->own_policy, SLICE("")) ||
         !collect_fields(collector, &route_schema, route, SLICE("")))
         return false;
     if (collector->count == 0)

@@ -105,7 +105,10 @@ static void walk(const struct override *override, const struct schema *schema, c
                 walk(override, field->schema, list->items + i * field->item_size, path);
         } else {
             walk(override, field->schema,
-                 field->type == FIELD_SECTION ? *(char **)(void *)slot : slot, path);
+                 field->type == FIELD_SECTION || field->type == FIELD_INLINE
+                     ? *(char **)(void *)slot
+                     : slot,
+                 path);
         }
     }
 }

@@ -16,7 +16,7 @@ static bool has_new_forward_field(const struct resource *resource)
 {
     const struct policy_spec *policy = resource->kind == KIND_POLICY ? resource->policy
                                        : resource->kind == KIND_ROUTE
-                                           ? &resource->route->policy
+                                           ? resource->route->own_policy
                                            : NULL;
     const struct auth_forward *forward =
         policy != NULL && policy->auth != NULL ? policy->auth->forward : NULL;

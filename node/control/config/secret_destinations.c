@@ -247,7 +247,7 @@ static struct scope scope_of(const struct catalog *before, const struct change *
 static bool may_send_secret(const struct scope *scope, const struct resource *route)
 {
     return route != NULL &&
-           (scope->has_secret_policies || catalog_sends_secret(&route->route->policy));
+           (scope->has_secret_policies || catalog_sends_secret(route->route->own_policy));
 }
 
 static bool uses_service_of(const struct change *change, const struct route_spec *route)

@@ -103,7 +103,7 @@ static void a_null_method_is_on_with_its_defaults(void **state)
     (void)state;
     diagnostics_init(&diagnostics);
     struct resource *route = decode_text(text, &diagnostics);
-    const struct auth_policy *auth = route->route->policy.auth;
+    const struct auth_policy *auth = route->route->own_policy->auth;
     assert_true(auth->api_key != NULL && auth->basic != NULL && auth->client_cert != NULL);
     assert_true(slice_equal(auth->api_key->header, SLICE("x-api-key")));
     resource_unref(route);
