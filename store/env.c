@@ -251,12 +251,8 @@ void env_close(struct env *env)
 
 enum result env_sync(struct env *env)
 {
-    if (GW_INJECTED_BUG("no-sync"))
-        return GW_OK;
-    env_map_pin(env); /* against env_release_pages() */
-    const int rc = mdb_env_sync(env->mdb, 1);
-    env_map_unpin(env);
-    return env_write_result(env, rc);
+    return GW_INJECTED_BUG("no-sync") ? GW_OK
+                                      : env_write_result(env, mdb_env_sync(env->mdb, 1));
 }
 
 enum result env_probe_write(struct env *env)

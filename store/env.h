@@ -122,7 +122,7 @@ struct env_usage {
 };
 void env_usage(struct env *env, struct env_usage *ret_usage);
 /* Takes the file's pages out of the process's resident memory; they stay in the page cache.
- * Returns false, having done nothing, while a transaction is open. Any thread. */
+ * Open transactions are not affected. Returns false if it could not. Any thread. */
 bool env_release_pages(struct env *env);
 
 #endif

@@ -8,6 +8,8 @@
  * restart the old process closes the environment before the new one opens it. */
 #include "store/env_internal.h"
 
+#include <stdio.h>
+#include <stdlib.h>
 #include <sys/mman.h>
 #include <sys/statvfs.h>
 #include <time.h>
@@ -117,16 +119,55 @@ enum result env_map_grow(struct env *env)
     return env_write_result(env, rc);
 }
 
-/* LMDB does not tell the address of its map, so the file is mapped again. */
+/* Returns an address inside the map, or NULL if there are no records. */
+static char *address_in_map(struct env *env)
+{
+    MDB_txn *txn;
+    MDB_cursor *cursor;
+    MDB_val key, value;
+    char *address = NULL;
+
+    if (mdb_txn_begin(env->mdb, NULL, MDB_RDONLY, &txn) != 0)
+        return NULL;
+    if (mdb_cursor_open(txn, env->tables[ENV_RECORDS], &cursor) == 0) {
+        if (mdb_cursor_get(cursor, &key, &value, MDB_FIRST) == 0)
+            address = key.mv_data;
+        mdb_cursor_close(cursor);
+    }
+    mdb_txn_abort(txn);
+    return address;
+}
+
+/* LMDB does not tell where its map begins, so the kernel is asked. MADV_DONTNEED loses no
+ * data only in a shared mapping, whose permissions end with 's'. */
+static bool release_mapping_at(char *address)
+{
+    FILE *maps = fopen("/proc/self/maps", "re");
+    char *line = NULL, *rest;
+    size_t capacity = 0;
+    bool is_released = false;
+
+    if (maps == NULL)
+        return false;
+    while (!is_released && getline(&line, &capacity, maps) > 0) {
+        const uintptr_t begin = (uintptr_t)strtoull(line, &rest, 16);
+        const uintptr_t size = (uintptr_t)strtoull(rest + 1, &rest, 16) - begin;
+        const uintptr_t offset = (uintptr_t)address - begin;
+        if (offset < size && strncmp(rest, " r--s", 5) == 0)
+            is_released = madvise(address - offset, size, MADV_DONTNEED) == 0;
+    }
+    free(line);
+    fclose(maps);
+    return is_released;
+}
+
 bool env_release_pages(struct env *env)
 {
-    pthread_mutex_lock(&env->map_lock);
-    const bool is_idle =
-        env->map_users == 0 && !env->is_unmapped && has_address_space(env->mapped_bytes);
-    if (is_idle)
-        env->is_unmapped = mdb_env_set_mapsize(env->mdb, env->mapped_bytes) != 0;
-    pthread_mutex_unlock(&env->map_lock);
-    return is_idle;
+    env_map_pin(env);
+    char *address = env->is_unmapped ? NULL : address_in_map(env);
+    const bool is_released = address != NULL && release_mapping_at(address);
+    env_map_unpin(env);
+    return is_released;
 }
 
 /* Pages that deletes have freed stay in the file and are not counted here. */

@@ -30,7 +30,7 @@ static void what_was_committed_is_read_back(void **state)
     scratch_deinit(&s);
 }
 
-static void pages_are_released_but_not_under_a_reader(void **state)
+static void a_reader_keeps_its_value_when_pages_are_released(void **state)
 {
     struct scratch s;
     struct txn *txn;
@@ -41,12 +41,10 @@ static void pages_are_released_but_not_under_a_reader(void **state)
     scratch_open(&s, 0);
     assert_int_equal(env_begin_write(s.env, &txn), GW_OK);
     put_text(txn, ENV_RECORDS, "route/a", "one");
-    assert_false(env_release_pages(s.env));
     assert_int_equal(txn_commit(txn), GW_OK);
-    assert_true(env_release_pages(s.env));
     assert_int_equal(env_begin_read(s.env, &txn), GW_OK);
     assert_int_equal(txn_get(txn, ENV_RECORDS, SLICE("route/a"), &value), GW_OK);
-    assert_false(env_release_pages(s.env));
+    assert_true(env_release_pages(s.env));
     assert_true(slice_equal(value, SLICE("one")));
     txn_abort(txn);
     scratch_deinit(&s);
@@ -624,7 +622,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(what_was_committed_is_read_back),
-        cmocka_unit_test(pages_are_released_but_not_under_a_reader),
+        cmocka_unit_test(a_reader_keeps_its_value_when_pages_are_released),
         cmocka_unit_test(an_aborted_write_left_nothing),
         cmocka_unit_test(small_things_put_again_and_again_are_what_they_came_to),
         cmocka_unit_test(cursors_walk_in_order_and_ranges_go),
