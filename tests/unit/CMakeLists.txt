@@ -6,6 +6,7 @@ set(separate
   model/work_test
   node/control/cpus_test node/control/discovery/jwks_fetch_test node/control/inspect/traces_test node/control/events/webhook_send_test
   node/control/config/rollback_test node/control/core/node_status_test node/control/drill/drill_count_test
+  node/control/drill/drill_plan_test
   node/health/check_test
   node/proxy/worker/malloc_test node/proxy/worker/publish_test node/proxy/forward/retry_test node/proxy/filters/revocation_test
   node/proxy/upstream/shortage_test node/proxy/io/io_ring_test

@@ -65,9 +65,9 @@ static bool cut(struct planning *planning, unsigned directions)
         out += planning->is_out[i];
     if (out > CUT_NODES_MAX) {
         request_fail(planning->request, GW_CONFLICT,
-                     "the drill would cut off %u nodes, and the limit is %d: choose a "
-                     "smaller region",
-                     out, CUT_NODES_MAX);
+                     "it would cut off %u nodes and %zu links, and the limits are %d nodes "
+                     "and %d links: choose a region with fewer nodes",
+                     out, out * (list->count - out), CUT_NODES_MAX, DRILL_FAULTS_MAX);
         return false;
     }
     for (size_t i = 0; i < list->count; i++) {
@@ -254,6 +254,12 @@ static bool check_size(struct planning *planning)
                      "it would silence %zu endpoints, and the limit is %d: choose a region "
                      "with fewer",
                      count, ENDPOINTS_MAX);
+    else if (count > DRILL_FAULTS_MAX)
+        request_fail(request, GW_CONFLICT,
+                     "it would cut %zu links, one between each isolated node and each "
+                     "remaining node, and the limit is %d: choose a region with fewer "
+                     "nodes",
+                     count, DRILL_FAULTS_MAX);
     else if (count > limit)
         request_fail(request, GW_CONFLICT,
                      "it would cut %zu links, and the limit is %zu until format %d is "
