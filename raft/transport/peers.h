@@ -74,6 +74,7 @@ struct peers {
     bool is_large, is_voter;
     uint64_t leader; /* 0: none known */
     uint64_t queried_ms, query_round;
+    size_t query_retries; /* further voters queried in this round */
     struct list_link
         strangers; /* links before their hello, join links, and one-off dials */
     size_t unidentified_count;
@@ -143,7 +144,7 @@ uint64_t peer_seen_ms(const struct peer *peer);
 
 struct peer_liveness {
     bool is_connected;
-    bool is_indirect; /* this node keeps no links to the peer, and relies on the voters */
+    bool is_indirect; /* no links to the peer are kept, or they are not open yet */
     uint64_t seen_ms; /* 0: never */
 };
 /* Like peer_is_connected and peer_seen_ms, but includes what the voters report. */

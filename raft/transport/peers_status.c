@@ -7,7 +7,11 @@
  * second, taking them in turn. The query lists the statuses that the standby has, as a map
  * from node id to summary. The response has [id, age_ms, is_connected, status] for every
  * peer of the voter, with an empty status if the summary matches. So liveness and readiness
- * arrive within a second, and figures such as the load within REFRESH_ROUNDS seconds. */
+ * arrive within a second, and figures such as the load within REFRESH_ROUNDS seconds.
+ *
+ * A voter may be cut off from a peer that other voters hear. If its response leaves a
+ * report stale, the standby queries the next voter at once, and each voter at most once a
+ * round. */
 #include "base/hash.h"
 #include "base/unpack.h"
 #include "raft/transport/peers_internal.h"
@@ -120,11 +124,11 @@ static struct peer *next_voter(struct peers *peers, uint64_t now_ms)
     for (size_t i = 0; i < peers->slot_count; i++)
         if (is_heard_voter(&peers->items[i], now_ms))
             voters[count++] = &peers->items[i];
-    if (count == 0)
+    if (peers->query_retries >= count)
         return NULL;
     /* The offset spreads the standbys over the voters. */
     const uint64_t offset = hash_stable_seeded(SLICE("voter"), peers->ours.id) >> 1;
-    return voters[(offset + peers->query_round) % count];
+    return voters[(offset + peers->query_round + peers->query_retries) % count];
 }
 
 static bool is_up_to_date(const struct peers *peers, size_t slot)
@@ -135,16 +139,11 @@ static bool is_up_to_date(const struct peers *peers, size_t slot)
            (peer->is_voter || (slot + peers->query_round) % REFRESH_ROUNDS != 0);
 }
 
-static void send_query(struct peers *peers, uint64_t now_ms)
+static void send_query(struct peers *peers, struct peer *voter)
 {
-    struct peer *voter = next_voter(peers, now_ms);
     struct buffer body;
     size_t count = 0;
 
-    if (voter == NULL)
-        return;
-    peers->queried_ms = now_ms;
-    peers->query_round++;
     for (size_t i = 0; i < peers->slot_count; i++)
         count += is_up_to_date(peers, i);
     buffer_init(&body, 0);
@@ -159,6 +158,50 @@ static void send_query(struct peers *peers, uint64_t now_ms)
         link_send(voter->links[PEER_BULK], PEER_STATUS_QUERY, slice_of("", 0),
                   buffer_slice(&body));
     buffer_deinit(&body);
+}
+
+static void start_round(struct peers *peers, uint64_t now_ms)
+{
+    peers->query_round++;
+    peers->query_retries = 0;
+    struct peer *voter = next_voter(peers, now_ms);
+
+    if (voter == NULL)
+        return;
+    peers->queried_ms = now_ms;
+    send_query(peers, voter);
+}
+
+/* Whether a voter has reported the peer as connected, and that report has not expired. The
+ * time until the next query is not silence of the peer. */
+static bool has_live_report(const struct peer *peer, uint64_t now_ms)
+{
+    return peer->is_reported_connected &&
+           now_ms - peer->reported_seen_ms < QUERY_EVERY_MS + LINK_SILENCE_MS;
+}
+
+/* A voter hears a connected peer every LINK_PING_MS. So a report that is a round old after
+ * a response was not renewed by it. */
+static bool has_stale_report(const struct peers *peers, uint64_t now_ms)
+{
+    for (size_t i = 0; i < peers->slot_count; i++) {
+        const struct peer *peer = &peers->items[i];
+
+        if (peer->id != 0 && !peers_keeps_links(peers, peer) &&
+            has_live_report(peer, now_ms) &&
+            now_ms - peer->reported_seen_ms >= QUERY_EVERY_MS)
+            return true;
+    }
+    return false;
+}
+
+static void query_next_voter(struct peers *peers, uint64_t now_ms)
+{
+    peers->query_retries++;
+    struct peer *voter = next_voter(peers, now_ms);
+
+    if (voter != NULL)
+        send_query(peers, voter);
 }
 
 static bool is_reported(const struct peer *peer)
@@ -249,6 +292,8 @@ enum result peers_status_take(struct peers *peers, uint64_t from, struct slice b
     }
     if (!unpack_done(&in))
         return GW_MALFORMED;
+    if (has_stale_report(peers, now_ms))
+        query_next_voter(peers, now_ms);
     peers->events->on_status(peers->owner, from);
     return GW_OK;
 }
@@ -259,15 +304,16 @@ struct peer_liveness peers_liveness(const struct peers *peers, const struct peer
                                      .is_indirect = !peers_keeps_links(peers, peer),
                                      .seen_ms = peer_seen_ms(peer)};
 
-    if (!liveness.is_indirect)
+    /* After a promotion, or when the cluster becomes small, the links take time to open.
+     * The last report counts until then, or until it expires. */
+    if (!liveness.is_indirect && liveness.is_connected)
         return liveness;
     const uint64_t now_ms = loop_now_ms(peers->loop);
-    /* The time until the next query is not silence of the peer. */
     uint64_t seen_ms = peer->reported_seen_ms;
     if (peer->is_reported_connected)
         seen_ms = seen_ms + QUERY_EVERY_MS < now_ms ? seen_ms + QUERY_EVERY_MS : now_ms;
-    liveness.is_connected |=
-        peer->is_reported_connected && now_ms - seen_ms < LINK_SILENCE_MS;
+    if (has_live_report(peer, now_ms))
+        liveness.is_connected = liveness.is_indirect = true;
     if (seen_ms > liveness.seen_ms)
         liveness.seen_ms = seen_ms;
     return liveness;
@@ -279,5 +325,5 @@ void peers_status_tick(struct peers *peers, uint64_t now_ms)
         (peers->is_large ? LARGE_EVERY_MS : STATUS_EVERY_MS))
         broadcast(peers, now_ms);
     if (peers->is_large && !peers->is_voter && now_ms - peers->queried_ms >= QUERY_EVERY_MS)
-        send_query(peers, now_ms);
+        start_round(peers, now_ms);
 }

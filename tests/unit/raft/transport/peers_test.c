@@ -27,6 +27,7 @@ static X509 *certificate;
 static size_t messages, statuses, forwards, joins;
 /* What node 2 was told. */
 static size_t removals, status_responses, status_response_size;
+static size_t queries[5]; /* by the id of the node that received them */
 
 /* ---- node 1's owner ---- */
 
@@ -82,7 +83,8 @@ static enum result on_hello(struct link *link, const struct hello *hello, void *
 
 static enum result on_frame(struct link *link, uint8_t type, struct slice body, void *owner)
 {
-    (void)link, (void)owner;
+    (void)owner;
+    queries[link->ours.id] += type == PEER_STATUS_QUERY;
     removals += type == PEER_REMOVED;
     if (type == PEER_STATUSES) {
         status_responses++;
@@ -130,6 +132,7 @@ static int set_up(void **state)
     (void)state;
     messages = statuses = forwards = joins = removals = status_responses = 0;
     is_closed = is_said = is_first_closed = false;
+    memset(queries, 0, sizeof queries);
     theirs = hello_of(2);
     uv_loop_init(&uv);
     assert_int_equal(loop_open(&loop, &uv, &err), GW_OK);
@@ -519,6 +522,114 @@ static void a_standby_learns_of_other_standbys_from_a_voter(void **state)
     assert_int_equal(peers.counters.malformed, 1);
 }
 
+static void assert_reports_count_until_a_link_opens(size_t count, uint64_t voter)
+{
+    open_link(PEER_BULK);
+    set_members(40, 2);
+    struct peer *peer = peers_find(&peers, 40);
+    report_node_40(0, true, SLICE("status"));
+    /* Node 40 stays a member. Without a tick, no link to it is dialled. */
+    peers.is_large = count > CLUSTER_SMALL_MAX;
+    peers_roles(&peers, &(struct replica_view){.server_count = 1,
+                                               .servers = {{voter, REPLICA_VOTER}}});
+    const struct peer_liveness liveness = peers_liveness(&peers, peer);
+    assert_true(liveness.is_connected);
+    assert_true(liveness.is_indirect);
+    assert_true(liveness.seen_ms >= peer->reported_seen_ms);
+    peer->reported_seen_ms -= 2 * LINK_SILENCE_MS; /* the report expires */
+    assert_false(peers_liveness(&peers, peer).is_connected);
+    assert_false(peers_liveness(&peers, peer).is_indirect);
+}
+
+static void a_promoted_standby_still_sees_the_other_standbys(void **state)
+{
+    (void)state;
+    assert_reports_count_until_a_link_opens(40, 1);
+}
+
+static void a_peer_stays_connected_when_it_is_promoted(void **state)
+{
+    (void)state;
+    assert_reports_count_until_a_link_opens(40, 40);
+}
+
+static void peers_stay_connected_when_the_cluster_becomes_small(void **state)
+{
+    (void)state;
+    assert_reports_count_until_a_link_opens(32, 2);
+}
+
+static struct link *open_bulk_link_as(uint64_t id)
+{
+    struct identity node = {.kind = IDENTITY_NODE, .node_id = id};
+    struct hello hello = hello_of(id);
+    struct tls_context *tls;
+    struct link *link;
+    struct error err;
+    EVP_PKEY *own_key;
+    X509 *own;
+
+    cast_sign(&cast, &node, &own_key, &own);
+    struct tls_self self = self_of(own, own_key);
+    hello.class = PEER_BULK;
+    is_said = false;
+    assert_int_equal(tls_context_peer_client(&self, &tls, &err), GW_OK);
+    assert_int_equal(link_dial(&loop, slice_from_string(where), 1, tls, &hello,
+                               &visitor_events, NULL, &link, &err),
+                     GW_OK);
+    cast_until(&uv, is_said && peers_find(&peers, id) != NULL);
+    tls_context_unref(tls);
+    certificate_free(own);
+    key_free(own_key);
+    return link;
+}
+
+/* A round trip on each link ensures that all queries sent so far have arrived. */
+static size_t count_queries(struct link *const voters[3])
+{
+    const size_t before = status_responses;
+
+    for (size_t i = 0; i < 3; i++)
+        assert_int_equal(link_send(voters[i], PEER_STATUS_QUERY, SLICE(""), SLICE("\x80")),
+                         GW_OK);
+    cast_until(&uv, status_responses == before + 3);
+    return queries[2] + queries[3] + queries[4];
+}
+
+static void a_stale_response_makes_a_standby_query_each_other_voter_once(void **state)
+{
+    const struct replica_view view = {
+        .server_count = 3,
+        .servers = {{2, REPLICA_VOTER}, {3, REPLICA_VOTER}, {4, REPLICA_VOTER}}};
+
+    (void)state;
+    open_link(PEER_BULK);
+    struct link *const voters[] = {visitor, open_bulk_link_as(3), open_bulk_link_as(4)};
+    set_members(40, 39); /* a voter without a link, so no query yet */
+    peers_roles(&peers, &view);
+    peers_tick(&peers, loop_now_ms(&loop));
+    report_node_40(0, true, SLICE("status"));
+    assert_int_equal(count_queries(voters), 1);
+
+    peers_find(&peers, 40)->reported_seen_ms = loop_now_ms(&loop) - 1000;
+    report_node_40(60000, false, SLICE("")); /* from a voter that lost it */
+    assert_int_equal(count_queries(voters), 2);
+    const size_t before = statuses;
+    say(PEER_STATUSES, SLICE("\x90")); /* from a voter that never heard it */
+    cast_until(&uv, statuses > before);
+    assert_int_equal(count_queries(voters), 3);
+    report_node_40(60000, false, SLICE(""));
+    assert_int_equal(count_queries(voters), 3);
+    for (size_t id = 2; id <= 4; id++)
+        assert_int_equal(queries[id], 1);
+
+    for (size_t i = 1; i < 3; i++) {
+        is_first_closed = false;
+        link_close(voters[i], GW_CLOSED, "the test is over");
+        cast_until(&uv, is_first_closed);
+    }
+}
+
 static size_t query_node_2(uint32_t summary)
 {
     const size_t before = status_responses;
@@ -571,6 +682,10 @@ int main(void)
         STORY(every_node_of_a_small_cluster_dials_all_others),
         STORY(a_standby_of_a_large_cluster_dials_other_standbys_on_demand),
         STORY(a_standby_learns_of_other_standbys_from_a_voter),
+        STORY(a_promoted_standby_still_sees_the_other_standbys),
+        STORY(a_peer_stays_connected_when_it_is_promoted),
+        STORY(peers_stay_connected_when_the_cluster_becomes_small),
+        STORY(a_stale_response_makes_a_standby_query_each_other_voter_once),
         STORY(a_voter_sends_a_status_again_when_readiness_changes),
         STORY(what_follows_a_second_hello_is_not_heard),
         STORY(frames_of_an_older_link_are_nothing_on_a_new_one),
