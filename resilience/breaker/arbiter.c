@@ -190,13 +190,14 @@ void arbiter_record(struct arbiter *arbiter, struct slice key,
         subject->record = NULL;
         list_remove(&subject->record_of);
     } else {
-        if (subject->record == NULL)
-            subject->record = malloc(sizeof *subject->record);
-        if (subject->record == NULL) {
+        struct breaker *clone = breaker_clone(breaker);
+
+        if (clone == NULL) {
             arbiter->counters.dropped++;
             return;
         }
-        *subject->record = *breaker;
+        free(subject->record);
+        subject->record = clone;
         if (!list_is_linked(&subject->record_of))
             list_append(&arbiter->records, &subject->record_of);
     }

@@ -1,8 +1,7 @@
 /* Evaluates one key: decides which of the reports justifies a log entry.
  *
  * It tries the action on a copy of the record with the function that the state machine
- * uses, so there is no second set of conditions that could differ. This copies about 2 KB
- * per key with new input. */
+ * uses, so there is no second set of conditions that could differ. */
 #include "resilience/breaker/arbiter_internal.h"
 
 #include "resilience/breaker/egress_breaker.h"
@@ -92,10 +91,10 @@ static unsigned count_ejected(const struct arbiter *arbiter, const struct subjec
 static bool propose(struct look *look, const struct breaker_act *act)
 {
     struct subject *subject = look->subject;
-    struct breaker copy = {.state = BREAKER_CLOSED};
+    static const struct breaker closed = {.state = BREAKER_CLOSED};
+    struct breaker copy;
 
-    if (subject->record != NULL)
-        copy = *subject->record;
+    breaker_copy(&copy, subject->record != NULL ? subject->record : &closed);
     if (breaker_apply(&copy, act, &look->input) == BREAKER_SAME)
         return false;
     look->work->acts[look->work->act_count++] = *act;

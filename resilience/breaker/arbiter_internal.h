@@ -35,7 +35,7 @@ struct claim {
 struct subject { /* a key */
     struct slice key;
     struct verdict_key parts;
-    struct breaker *record; /* owned; NULL: there is none */
+    struct breaker *record; /* owned, from breaker_clone(); NULL: there is none */
     struct word *words;     /* owned */
     size_t word_count;
     struct claim claims[ARBITER_CLAIMS]; /* by when they were heard; number 0: none */

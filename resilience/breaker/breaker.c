@@ -12,7 +12,32 @@
 
 #include "base/injected_bug.h"
 
+#include <stddef.h>
+#include <stdlib.h>
+
 #define STEP_REPORT_MS 2000 /* for the nodes to report the requests of a step */
+
+_Static_assert(offsetof(struct breaker, votes) + VOTES_MAX * sizeof(struct node_vote) ==
+                   sizeof(struct breaker),
+               "the votes are the last member");
+
+static size_t used_bytes(const struct breaker *breaker)
+{
+    return offsetof(struct breaker, votes) + breaker->vote_count * sizeof(struct node_vote);
+}
+
+void breaker_copy(struct breaker *to, const struct breaker *from)
+{
+    memcpy(to, from, used_bytes(from));
+}
+
+struct breaker *breaker_clone(const struct breaker *breaker)
+{
+    const size_t size = used_bytes(breaker);
+    void *clone = malloc(size);
+
+    return clone == NULL ? NULL : memcpy(clone, breaker, size);
+}
 
 static void move(struct breaker *breaker, enum breaker_state state,
                  const struct breaker_input *input)

@@ -86,10 +86,18 @@ struct breaker {
     struct breaker_rules rules;
     size_t suspect_count;
     struct breaker_suspect suspects[BREAKER_SUSPECTS];
-    size_t vote_count;
-    struct node_vote votes[VOTES_MAX]; /* the evidence for the state */
     char actor[BREAKER_ACTOR_SIZE], note[BREAKER_NOTE_SIZE]; /* of an operator */
+    size_t vote_count;
+    /* The evidence for the state. It is last, because copies end after vote_count votes. */
+    struct node_vote votes[VOTES_MAX];
 };
+
+/* Copies a record and the votes that it has. `to` is a whole struct. */
+void breaker_copy(struct breaker *to, const struct breaker *from);
+/* Returns a copy on the heap with room for only the votes that it has, or NULL without
+ * memory. Release it with free(). Never assign it as a struct or apply an action to it: use
+ * breaker_copy() first. */
+struct breaker *breaker_clone(const struct breaker *breaker);
 
 /* The actions and their fields. Numbers are stored and never reused.
  *

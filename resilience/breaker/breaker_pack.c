@@ -79,11 +79,12 @@ static bool read_text(struct unpack_reader *in, char *out, size_t size)
 
 bool breaker_unpack(struct slice bytes, struct breaker *ret_breaker)
 {
-    struct breaker breaker = {.state = BREAKER_CLOSED};
+    struct breaker breaker;
     uint32_t version, state, reason, cause = CAUSE_REQUESTS;
     size_t count;
     struct unpack_reader in;
 
+    memset(&breaker, 0, offsetof(struct breaker, votes));
     unpack_reader_init(&in, bytes);
     if (!unpack_read_array(&in, &count) || count < 18 || !unpack_read_u32(&in, &version) ||
         version != VERSION || !unpack_read_u32(&in, &state) ||
@@ -108,7 +109,7 @@ bool breaker_unpack(struct slice bytes, struct breaker *ret_breaker)
     breaker.reason = (enum breaker_reason)reason;
     if (breaker.state == BREAKER_RECOVERING && breaker.step >= breaker.rules.step_count)
         return false;
-    *ret_breaker = breaker;
+    breaker_copy(ret_breaker, &breaker);
     return true;
 }
 

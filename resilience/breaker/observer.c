@@ -239,15 +239,12 @@ void observer_led(struct observer *observer, uint64_t leader, uint64_t term,
 
 static bool keep_record(struct observed *observed, const struct breaker *record)
 {
-    if (record == NULL) {
-        free(observed->record);
-        observed->record = NULL;
-        return true;
-    }
-    if (observed->record == NULL &&
-        (observed->record = malloc(sizeof *observed->record)) == NULL)
+    struct breaker *clone = NULL;
+
+    if (record != NULL && (clone = breaker_clone(record)) == NULL)
         return false;
-    *observed->record = *record;
+    free(observed->record);
+    observed->record = clone;
     return true;
 }
 

@@ -107,7 +107,7 @@ struct observed {
     bool is_cut;       /* Service: turned bad while the egress breaker was open */
     uint64_t freed_ms; /* Service: was cut off, and a trial has reached it again */
 
-    struct breaker *record; /* owned; NULL: closed */
+    struct breaker *record; /* owned, from breaker_clone(); NULL: closed */
     uint64_t closed_ms;     /* when it was seen to close */
     uint32_t decays;        /* periods with successes since then */
     uint64_t step_ms;       /* RECOVERING: when its step was seen to begin */

@@ -1,6 +1,7 @@
 /* The leader's arbiter, with breaker_apply as its state machine. */
-#include "resilience/breaker/arbiter.h"
+#include "resilience/breaker/arbiter_internal.h"
 
+#include <malloc.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -617,6 +618,29 @@ static void an_entry_that_opens_a_service_has_no_suspect_for_its_endpoint(void *
     arbiter_free(court.arbiter);
 }
 
+static void a_record_is_kept_with_room_for_only_its_votes(void **state)
+{
+    static const size_t counts[] = {2, VOTES_MAX, 0};
+    struct court court;
+
+    (void)state;
+    court_open(&court);
+    open_it(&court);
+    for (size_t i = 0; i < sizeof counts / sizeof counts[0]; i++) {
+        court.breaker.vote_count = counts[i];
+        for (size_t k = 0; k < counts[i]; k++)
+            court.breaker.votes[k].node = k + 1;
+        arbiter_record(court.arbiter, KEY, &court.breaker);
+        const struct subject *subject = table_get(&court.arbiter->subjects, KEY);
+        assert_int_equal(malloc_usable_size(subject->record) >= sizeof(struct breaker),
+                         counts[i] == VOTES_MAX);
+        assert_int_equal(subject->record->vote_count, counts[i]);
+        for (size_t k = 0; k < counts[i]; k++)
+            assert_int_equal(subject->record->votes[k].node, k + 1);
+    }
+    arbiter_free(court.arbiter);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -630,6 +654,7 @@ int main(void)
         cmocka_unit_test(a_vote_from_the_future_grows_old_all_the_same),
         cmocka_unit_test(the_way_back_is_by_claims_results_and_steps),
         cmocka_unit_test(who_has_left_holds_up_neither_a_probe_nor_a_ramp),
+        cmocka_unit_test(a_record_is_kept_with_room_for_only_its_votes),
         cmocka_unit_test(an_old_claim_is_not_granted),
         cmocka_unit_test(a_result_that_comes_before_its_record_waits_for_it),
         cmocka_unit_test(deadlines_are_due_by_a_tick_and_only_then),

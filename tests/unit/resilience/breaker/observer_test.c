@@ -1,6 +1,10 @@
 /* How one node's observer combines its own request outcomes with the cluster's verdicts. */
 #include "tests/unit/resilience/observer_fixture.h"
 
+#include "resilience/breaker/observer_internal.h"
+
+#include <malloc.h>
+
 #define ONE "shop/10.0.0.1:80"
 #define TWO "shop/10.0.0.2:80"
 
@@ -648,6 +652,27 @@ static void one_client_does_not_complete_an_old_run_of_connection_failures(void 
     assert_int_equal(tag_of(c, "shop")->word.share, 0);
 }
 
+static void a_record_is_kept_with_room_for_only_its_votes(void **state)
+{
+    static const size_t counts[] = {2, VOTES_MAX, 0};
+    struct cast *c = *state;
+    struct breaker open = {
+        .state = BREAKER_OPEN, .index = 5, .rules = c->rules, .note = "note"};
+
+    for (size_t i = 0; i < sizeof counts / sizeof counts[0]; i++) {
+        open.vote_count = counts[i];
+        for (size_t k = 0; k < counts[i]; k++)
+            open.votes[k].node = k + 1;
+        record(c, "shop@eu", &open);
+        struct breaker *kept = observed_find(c->observer, SLICE("shop"))->record;
+        assert_int_equal(malloc_usable_size(kept) >= sizeof open, counts[i] == VOTES_MAX);
+        assert_string_equal(kept->note, "note");
+        assert_int_equal(kept->vote_count, counts[i]);
+        for (size_t k = 0; k < counts[i]; k++)
+            assert_int_equal(kept->votes[k].node, k + 1);
+    }
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, cast_open, cast_close)
@@ -682,6 +707,7 @@ int main(void)
         TEST(without_a_leader_a_drain_holds_to_its_end),
         TEST(what_fails_at_a_drained_endpoint_says_nothing_of_its_service),
         TEST(a_drained_endpoint_is_not_the_better_half),
+        TEST(a_record_is_kept_with_room_for_only_its_votes),
         TEST(a_quiet_key_is_forgotten),
         TEST(a_service_that_is_deleted_lets_go),
         TEST(a_change_revisits_only_the_keys_of_its_service),
