@@ -1,5 +1,5 @@
 /* The plans that belong to a Listener instead of a Route. There are few, so each compile
- * makes them anew. Their policies are shared like those of Routes. */
+ * rebuilds them. Their policies are shared like those of Routes. */
 #include "node/runtime_config/https_redirect.h"
 
 static enum result begin_plan(struct compile *compile, const struct resource *listener,
