@@ -121,6 +121,7 @@ void conn_tls_state_deinit(struct conn_tls_state *io)
         io->free = tls->next_free;
         free(tls);
     }
+    conn_tls_loader_deinit(&io->loader);
     BIO_meth_free(io->method);
     free(io->plain);
     free(io->send_vec);

@@ -16,6 +16,17 @@ void conn_tls_loader_init(struct conn_tls_loader *loader, uv_loop_t *loop,
     list_init(&loader->queue);
 }
 
+void conn_tls_loader_deinit(struct conn_tls_loader *loader)
+{
+    if (!loader->has_thread)
+        return;
+    loader->is_stopping = true;
+    uv_sem_post(&loader->wake);
+    uv_thread_join(&loader->thread);
+    uv_sem_destroy(&loader->wake);
+    loader->has_thread = loader->is_stopping = false;
+}
+
 void conn_tls_loader_cancel(struct conn_tls_loader *loader, struct conn_tls_waiter *waiter)
 {
     if (waiter->session == NULL)
@@ -40,19 +51,37 @@ static struct conn_tls_waiter *first_waiter(const struct conn_tls_loader *loader
                : container_of(loader->queue.next, struct conn_tls_waiter, link);
 }
 
-static void run(uv_work_t *work)
+static void load(struct conn_tls_loader *loader)
 {
-    tls_server_load_run(&container_of(work, struct conn_tls_loader, work)->load);
+    tls_server_load_run(&loader->load);
+    uv_async_send(&loader->done);
+}
+
+static void run(void *context)
+{
+    struct conn_tls_loader *loader = context;
+
+    for (uv_sem_wait(&loader->wake); !loader->is_stopping; uv_sem_wait(&loader->wake))
+        load(loader);
+}
+
+static bool start_thread(struct conn_tls_loader *loader)
+{
+    if (uv_sem_init(&loader->wake, 0) != 0)
+        return false;
+    loader->has_thread = uv_thread_create(&loader->thread, run, loader) == 0;
+    if (!loader->has_thread)
+        uv_sem_destroy(&loader->wake);
+    return loader->has_thread;
 }
 
 static void start_next(struct conn_tls_loader *loader);
 
-static void on_done(uv_work_t *work, int status)
+static void on_done(uv_handle_t *handle)
 {
-    struct conn_tls_loader *loader = container_of(work, struct conn_tls_loader, work);
+    struct conn_tls_loader *loader = handle->data;
     struct conn_tls_waiter *waiter = loader->current;
 
-    (void)status;
     tls_server_load_end(&loader->load, waiter == NULL ? NULL : waiter->session);
     if (waiter != NULL)
         resume(loader, waiter);
@@ -66,14 +95,24 @@ static void on_done(uv_work_t *work, int status)
     start_next(loader);
 }
 
+static void on_signal(uv_async_t *done)
+{
+    uv_close((uv_handle_t *)done, on_done);
+}
+
 static void start_next(struct conn_tls_loader *loader)
 {
     if (loader->is_running || (loader->current = first_waiter(loader)) == NULL)
         return;
     loader->is_running = true;
     tls_server_load_begin(&loader->load, loader->current->session);
-    if (uv_queue_work(loader->loop, &loader->work, run, on_done) != 0)
-        abort(); /* only for a missing callback */
+    if (uv_async_init(loader->loop, &loader->done, on_signal) != 0)
+        abort(); /* it needs only the eventfd that uv_loop_init() has opened */
+    loader->done.data = loader;
+    if (loader->has_thread || start_thread(loader))
+        uv_sem_post(&loader->wake);
+    else
+        load(loader); /* blocking the worker briefly is better than failing the handshake */
 }
 
 bool conn_tls_loader_wait(struct conn_tls_loader *loader, struct conn_tls_waiter *waiter,

@@ -1,7 +1,9 @@
 /* The queue of one worker's TLS handshakes that wait for a certificate to be loaded.
  *
- * A worker has at most one load on the thread pool. Handshakes whose certificate is cached
- * never enter the queue, so they do not wait behind it. The worker's thread only. */
+ * Each worker loads one certificate at a time, on a thread that it starts for the first
+ * load. libuv's pool is not used, because password checks can occupy all of its threads.
+ * Handshakes whose certificate is cached never enter the queue. The worker's thread only.
+ */
 #ifndef GW_NODE_PROXY_IO_CONN_TLS_LOAD_H
 #define GW_NODE_PROXY_IO_CONN_TLS_LOAD_H
 
@@ -29,13 +31,18 @@ struct conn_tls_loader {
     bool is_running;
     struct conn_tls_waiter *current; /* of the running load; NULL: it was cancelled */
     struct tls_server_load load;
-    uv_work_t work;
+    uv_async_t done; /* open during a load, which keeps the loop alive */
+    uv_thread_t thread;
+    uv_sem_t wake; /* posted for each load, and to stop the thread */
+    bool has_thread, is_stopping;
     uint64_t rejected; /* handshakes, because the queue was full */
 };
 
 /* The loader must stay valid until the loop has ended. */
 void conn_tls_loader_init(struct conn_tls_loader *loader, uv_loop_t *loop,
                           conn_tls_loaded_fn on_loaded);
+/* Stops the thread. Call it after the loop has ended. */
+void conn_tls_loader_deinit(struct conn_tls_loader *loader);
 /* Queues a paused handshake. `on_loaded` follows in a later callback of the loop. False:
  * the queue is full. */
 bool conn_tls_loader_wait(struct conn_tls_loader *loader, struct conn_tls_waiter *waiter,

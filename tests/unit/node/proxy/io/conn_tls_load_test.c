@@ -58,7 +58,8 @@ static int tear_down(void **state)
 {
     (void)state;
     uv_run(&loop, UV_RUN_DEFAULT);
-    uv_loop_close(&loop);
+    conn_tls_loader_deinit(&loader);
+    assert_int_equal(uv_loop_close(&loop), 0);
     tls_server_unref(server);
     SSL_CTX_free(client_context);
     assert_int_equal(tls_credential_counts().cached, 0);
@@ -195,9 +196,52 @@ static void a_full_queue_rejects_a_handshake(void **state)
     assert_true(visit(2));
 }
 
+#define POOL_THREADS 4u
+
+static uv_sem_t pool_release;
+
+static void hold_thread(uv_work_t *work)
+{
+    (void)work;
+    uv_sem_wait(&pool_release);
+}
+
+static void on_deadline(uv_timer_t *timer)
+{
+    (void)timer;
+}
+
+static void a_load_does_not_wait_for_the_thread_pool(void **state)
+{
+    static uv_work_t works[POOL_THREADS];
+    struct handshake handshake;
+    uv_timer_t deadline;
+
+    (void)state;
+    uv_sem_init(&pool_release, 0);
+    for (unsigned i = 0; i < POOL_THREADS; i++)
+        uv_queue_work(&loop, &works[i], hold_thread, NULL);
+    uv_timer_init(&loop, &deadline);
+    uv_timer_start(&deadline, on_deadline, 20000, 0);
+    const bool waits = begin(&handshake, 1);
+    while (handshake.resumptions == 0 && uv_is_active((uv_handle_t *)&deadline))
+        uv_run(&loop, UV_RUN_ONCE);
+    const unsigned resumptions = handshake.resumptions;
+    uv_close((uv_handle_t *)&deadline, NULL);
+    for (unsigned i = 0; i < POOL_THREADS; i++)
+        uv_sem_post(&pool_release);
+    uv_run(&loop, UV_RUN_DEFAULT);
+    uv_sem_destroy(&pool_release);
+    finish(&handshake);
+    assert_true(waits);
+    assert_int_equal(resumptions, 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(a_load_does_not_wait_for_the_thread_pool, set_up,
+                                        tear_down),
         cmocka_unit_test_setup_teardown(many_handshakes_for_one_name_load_it_once, set_up,
                                         tear_down),
         cmocka_unit_test_setup_teardown(a_client_may_disconnect_during_a_load, set_up,
