@@ -10,7 +10,9 @@
 #include "base/hash.h"
 #include "base/list.h"
 #include "node/policy/consumer_record.h"
+#include "node/policy/consumer_zones.h"
 
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -23,6 +25,7 @@ struct consumers {
     struct cow_map credentials[CREDENTIAL_KIND_COUNT]; /* struct entry */
     /* struct zone. None is removed, so the records can borrow them. */
     struct cow_map zones;
+    uint64_t zones_version;  /* `latest_zones_version` before they were read */
     struct cow_map warnings; /* struct warning */
     struct cow_set users;    /* those with a password, ordered by a hash of its hash */
     uint64_t decoy_seed;     /* derived from the hashes, so clients cannot know it */
@@ -235,6 +238,18 @@ static const struct zone *zone_of(struct consumers *consumers, struct slice name
     return container_of(cow_map_get(&consumers->zones, name), struct zone, item);
 }
 
+static _Atomic uint64_t latest_zones_version;
+
+void consumer_zones_invalidate(void)
+{
+    atomic_fetch_add(&latest_zones_version, 1);
+}
+
+bool consumer_zones_are_outdated(const struct consumers *consumers)
+{
+    return consumers->zones_version != atomic_load(&latest_zones_version);
+}
+
 static bool is_zone_current(void *context, struct cow_item *item)
 {
     const struct build *build = context;
@@ -396,6 +411,9 @@ struct consumers *consumers_new(const struct consumers *previous,
     if (build.consumers == NULL)
         return NULL;
     build.consumers->valid_until_ms = UINT64_MAX;
+    build.consumers->zones_version = previous == NULL || options->rereads_zones
+                                         ? atomic_load(&latest_zones_version)
+                                         : previous->zones_version;
     if (previous != NULL && !cow_map_each(&previous->zones, is_zone_current, &build))
         previous = NULL;
     if ((previous == NULL || derive(&build, previous)) &&

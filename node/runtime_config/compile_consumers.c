@@ -1,5 +1,6 @@
 /* Compiles Consumers and JWT key sets. No plan refers to either: a request finds them
  * through its runtime config. */
+#include "node/policy/consumer_zones.h"
 #include "node/runtime_config/lookup.h"
 #include "node/runtime_config/runtime_config_internal.h"
 
@@ -14,8 +15,8 @@ enum result compile_consumers(struct compile *compile, struct error *err)
     struct runtime_config *runtime = compile->runtime;
     const struct consumers_options options = {
         .no_quorum_ms = compile->options->no_quorum_ms,
-        /* SIGHUP compiles the same revision again. */
-        .rereads_zones = previous != NULL && previous->revision == runtime->revision};
+        .rereads_zones =
+            previous != NULL && consumer_zones_are_outdated(previous->consumers)};
 
     runtime->consumers = previous == NULL
                              ? consumers_new(NULL, NULL, compile->catalog, &options)

@@ -14,6 +14,7 @@
 #include "node/control/discovery/discover.h"
 #include "node/control/discovery/jwks_fetch.h"
 #include "node/control/discovery/resolver.h"
+#include "node/policy/consumer_zones.h"
 #include "node/runtime_config/lookup.h"
 
 #include <stdio.h>
@@ -552,6 +553,7 @@ static void on_nodes_changed(struct control *control, const struct nodes_change 
 static void on_reload(struct control *control)
 {
     tls_contexts_check_all(&publish_state(control)->maker);
+    consumer_zones_invalidate();
     publish_again(control);
 }
 
