@@ -310,7 +310,8 @@ void tls_contexts_check_all(struct tls_contexts *maker)
 
 bool tls_contexts_is_stale(struct tls_contexts *maker)
 {
-    bool is_stale = tls_certificates_is_stale(&maker->certificates) ||
+    bool is_stale = tls_upstreams_needs_compile(&maker->upstreams) ||
+                    tls_certificates_is_stale(&maker->certificates) ||
                     tls_upstreams_is_stale(&maker->upstreams);
     const struct table_slot *slot;
 
@@ -328,7 +329,8 @@ bool tls_contexts_may_be_stale(const struct tls_contexts *maker)
     for (size_t at = 0; (slot = table_next(&maker->listeners, &at)) != NULL;)
         if (((const struct listener_context *)slot->value)->files.size > 0)
             return true;
-    return tls_certificates_may_be_stale(&maker->certificates) ||
+    return tls_upstreams_needs_compile(&maker->upstreams) ||
+           tls_certificates_may_be_stale(&maker->certificates) ||
            tls_upstreams_has_files(&maker->upstreams);
 }
 

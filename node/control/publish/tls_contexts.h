@@ -37,8 +37,9 @@ void tls_contexts_begin(struct tls_contexts *maker, const struct secret_keys *ke
 void tls_contexts_check_all(struct tls_contexts *maker);
 /* Sets the clock correction for internal certificates. A change makes them due. */
 void tls_contexts_correct_clock(struct tls_contexts *maker, int64_t correction_ms);
-/* Returns whether a file has changed or an internal certificate is due for renewal. Calls
- * stat() on each file, so it runs on the pool. */
+/* Returns whether a file has changed, an internal certificate is due for renewal, or the
+ * last compile left Services with an outdated context. Calls stat() on each file, so it
+ * runs on the pool. */
 bool tls_contexts_is_stale(struct tls_contexts *maker);
 /* Returns whether tls_contexts_is_stale() has anything to check. Does no I/O. */
 bool tls_contexts_may_be_stale(const struct tls_contexts *maker);

@@ -1,9 +1,13 @@
 /* A context is keyed by the text of its settings. Unchanged Services do not ask for their
- * context again, so its reference count tells whether it is still in use. */
+ * context again, so its reference count tells whether it is still in use.
+ *
+ * If a CA file becomes unusable, the working context stays for the Services that already
+ * use it. A Service that is created or changed afterwards gets a failed context. */
 #include "node/control/publish/tls_upstreams.h"
 
 #include "base/log.h"
 #include "node/control/util/file_stamp.h"
+#include "node/control/util/internal_ca.h"
 #include "node/control/util/secrets.h"
 
 #include <stdlib.h>
@@ -17,9 +21,11 @@ struct named_upstream {
 };
 
 struct context {
-    struct buffer settings;    /* the key */
-    struct tls_upstream *base; /* a reference, without a server name; NULL: not built */
-    struct table by_name;      /* of struct named_upstream */
+    struct buffer settings;      /* the key */
+    struct tls_upstream *base;   /* a reference, without a server name; NULL: none works */
+    struct tls_upstream *failed; /* a reference; NULL: the last build succeeded */
+    uint64_t served_revision;    /* the highest revision_of() that was given `base` */
+    struct table by_name;        /* of struct named_upstream */
     struct tls_certificate *certificate; /* the client's; NULL: none */
     uint64_t certificate_version, certificate_revision;
     struct buffer files;
@@ -56,6 +62,7 @@ static void context_free(struct tls_upstreams *upstreams, struct context *contex
     drop_names(upstreams, context, false);
     table_deinit(&context->by_name);
     tls_upstream_unref(context->base);
+    tls_upstream_unref(context->failed);
     tls_certificates_release(upstreams->certificates, context->certificate);
     buffer_deinit(&context->settings);
     buffer_deinit(&context->files);
@@ -111,9 +118,10 @@ static enum result read_ca(const struct tls_upstreams *upstreams, struct context
     return out->size == 0 ? error_set(err, GW_INVALID, "ca is empty") : GW_OK;
 }
 
-/* NULL: `err` says why. */
+/* `credential` is the client certificate, or NULL. Returns NULL if `err` says why. */
 static struct tls_upstream *build(struct tls_upstreams *upstreams, struct context *context,
-                                  const struct request *request, struct error *err)
+                                  const struct request *request,
+                                  struct tls_credential *credential, struct error *err)
 {
     const struct service_spec *service = request->service;
     struct tls_upstream_config config = {.verify =
@@ -129,13 +137,8 @@ static struct tls_upstream *build(struct tls_upstreams *upstreams, struct contex
         config.protocols[count++] = "h2";
     if (service->protocol != SERVICE_H2)
         config.protocols[count++] = "http/1.1";
-    if (context->certificate != NULL) {
-        struct tls_credential *credential = tls_certificates_get(
-            upstreams->certificates, context->certificate, &request->user, true, err);
-        context->certificate_version = tls_certificates_version_of(context->certificate);
-        if (credential != NULL && (pair = tls_credential_load(credential)) == NULL)
-            error_set(err, GW_NO_MEMORY, "load the client certificate");
-    }
+    if (credential != NULL && (pair = tls_credential_load(credential)) == NULL)
+        error_set(err, GW_NO_MEMORY, "load the client certificate");
     if (pair != NULL) {
         config.chain = &pair->chain;
         config.key = pair->key;
@@ -159,40 +162,82 @@ static void log_failure(const struct request *request, const char *why)
         LOG_MESSAGE("could not load a service's TLS settings, so requests to it fail"));
 }
 
-static const char *failure_of(const struct context *context)
+static uint64_t newer_revision(uint64_t revision, const struct resource *resource)
 {
-    return context->base == NULL ? NULL : tls_upstream_failure(context->base);
+    return resource != NULL && resource->mod_revision > revision ? resource->mod_revision
+                                                                 : revision;
 }
 
-/* A working context stays if only a file has changed and cannot be used. False: out of
- * memory. */
-static bool rebuild(struct tls_upstreams *upstreams, struct context *context,
-                    const struct request *request)
+/* The last change of the Service or of the Cluster, which holds its defaults. */
+static uint64_t revision_of(const struct request *request)
+{
+    const uint64_t revision =
+        newer_revision(0, catalog_any(request->catalog, KIND_CLUSTER));
+
+    return newer_revision(revision,
+                          catalog_get(request->catalog, KIND_SERVICE, request->user.name));
+}
+
+/* The last change of the client's Certificate or of the internal CA that issues it. */
+static uint64_t certificate_revision_of(const struct request *request)
 {
     const struct resource *certificate = catalog_get(
         request->catalog, KIND_CERTIFICATE, request->service->tls->client_certificate);
-    const uint64_t revision = certificate == NULL ? 0 : certificate->mod_revision;
-    const char *old_failure = failure_of(context);
+    const uint64_t revision = newer_revision(0, certificate);
+
+    if (certificate == NULL || certificate->certificate->internal == NULL)
+        return revision;
+    return newer_revision(
+        revision, catalog_get(request->catalog, KIND_CERTIFICATE, SLICE(INTERNAL_CA_NAME)));
+}
+
+/* Takes `base`, which may be NULL. Returns whether the context has changed. */
+static bool set_base(struct tls_upstreams *upstreams, struct context *context,
+                     struct tls_upstream *base)
+{
+    if (base == context->base)
+        return false;
+    drop_names(upstreams, context, false);
+    tls_upstream_unref(context->base);
+    context->base = base;
+    return true;
+}
+
+/* After a failure, `base` stays only if its client certificate is still the configured one.
+ * False: out of memory. */
+static bool rebuild(struct tls_upstreams *upstreams, struct context *context,
+                    const struct request *request)
+{
+    const uint64_t revision = certificate_revision_of(request);
+    struct tls_credential *credential = NULL;
+    struct tls_upstream *fresh = NULL, *failed = NULL;
     struct error err = ERROR_NONE;
-    bool keeps_base = false;
 
     buffer_reset(&context->files);
-    struct tls_upstream *fresh = build(upstreams, context, request, &err);
-    if (fresh == NULL && old_failure != NULL) {
-        keeps_base = strcmp(old_failure, err.text) == 0;
-    } else if (fresh == NULL && context->base != NULL &&
-               revision == context->certificate_revision) {
-        log_failure(request, err.text);
-        keeps_base = true;
+    if (context->certificate != NULL) {
+        credential = tls_certificates_get(upstreams->certificates, context->certificate,
+                                          &request->user, true, &err);
+        context->certificate_version = tls_certificates_version_of(context->certificate);
     }
-    if (!keeps_base) {
-        if (fresh == NULL && (fresh = tls_upstream_new_failed(err.text)) == NULL)
+    const bool lacks_certificate = context->certificate != NULL && credential == NULL;
+    if (!lacks_certificate)
+        fresh = build(upstreams, context, request, credential, &err);
+    if (fresh == NULL) {
+        failed = context->failed != NULL &&
+                         strcmp(tls_upstream_failure(context->failed), err.text) == 0
+                     ? tls_upstream_ref(context->failed)
+                     : tls_upstream_new_failed(err.text);
+        if (failed == NULL)
             return false;
-        upstreams->version += !context->is_stale; /* a retry: for its other Services */
-        drop_names(upstreams, context, false);
-        tls_upstream_unref(context->base);
-        context->base = fresh;
     }
+    bool has_changed = failed != context->failed;
+    if (fresh != NULL || lacks_certificate || revision != context->certificate_revision)
+        has_changed |= set_base(upstreams, context, fresh);
+    else if (context->base != NULL)
+        log_failure(request, err.text);
+    tls_upstream_unref(context->failed);
+    context->failed = failed;
+    upstreams->version += has_changed && !context->is_stale; /* for its other Services */
     context->certificate_revision = revision;
     context->round = upstreams->round;
     context->is_stale = false;
@@ -231,14 +276,28 @@ struct tls_upstream *tls_upstreams_get(struct tls_upstreams *upstreams,
 
     if (context == NULL)
         return NULL;
-    const bool retries = failure_of(context) != NULL && context->round != upstreams->round;
+    const uint64_t revision = revision_of(&request);
+    const bool is_new = context->base == NULL || revision > context->served_revision;
+    /* tls_upstreams_follow() does not check the files if there are many contexts. */
+    const bool retries =
+        is_new && context->round != upstreams->round &&
+        (context->failed != NULL || file_stamp_has_changed(&context->files));
     if ((context->is_stale || retries) && !rebuild(upstreams, context, &request))
         return NULL;
-    if (failure_of(context) != NULL)
-        log_failure(&request, failure_of(context));
-    else if (service->tls->sni.size > 0)
+    if (context->failed != NULL && (is_new || context->base == NULL)) {
+        log_failure(&request, tls_upstream_failure(context->failed));
+        return tls_upstream_ref(context->failed);
+    }
+    if (revision > context->served_revision)
+        context->served_revision = revision;
+    if (service->tls->sni.size > 0)
         return tls_upstream_ref(with_name(upstreams, context, service->tls->sni));
     return tls_upstream_ref(context->base);
+}
+
+static bool is_used(struct tls_upstream *upstream)
+{
+    return upstream != NULL && tls_upstream_is_shared(upstream);
 }
 
 static void free_unused(struct tls_upstreams *upstreams)
@@ -248,7 +307,7 @@ static void free_unused(struct tls_upstreams *upstreams)
     for (size_t at = 0; (slot = table_next(&upstreams->by_settings, &at)) != NULL;) {
         struct context *context = slot->value;
         drop_names(upstreams, context, true);
-        if (context->base == NULL || !tls_upstream_is_shared(context->base))
+        if (!is_used(context->base) && !is_used(context->failed))
             context_free(upstreams, context);
     }
 }
@@ -268,6 +327,7 @@ void tls_upstreams_follow(struct tls_upstreams *upstreams, bool checks_all)
 
     if (++upstreams->round % (1 + (count + upstreams->name_count) / SWEEP_STEP) == 0)
         free_unused(upstreams);
+    upstreams->followed_version = upstreams->version;
     if (!checks_files &&
         upstreams->certificates_version == upstreams->certificates->version)
         return;
@@ -277,10 +337,17 @@ void tls_upstreams_follow(struct tls_upstreams *upstreams, bool checks_all)
         if (context->is_stale)
             continue;
         context->is_stale = has_other_certificate(context) ||
-                            (checks_all && failure_of(context) != NULL) ||
+                            (checks_all && context->failed != NULL) ||
                             (checks_files && file_stamp_has_changed(&context->files));
         upstreams->version += context->is_stale;
     }
+    upstreams->followed_version = upstreams->version;
+}
+
+bool tls_upstreams_needs_compile(const struct tls_upstreams *upstreams)
+{
+    return upstreams->version != upstreams->followed_version ||
+           upstreams->certificates_version != upstreams->certificates->version;
 }
 
 bool tls_upstreams_has_files(const struct tls_upstreams *upstreams)

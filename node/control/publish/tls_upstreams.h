@@ -15,7 +15,8 @@ struct tls_upstreams {
     /* private */
     struct table by_settings;
     size_t name_count; /* of server names, over all contexts */
-    uint64_t round, certificates_version;
+    uint64_t round;
+    uint64_t followed_version, certificates_version; /* when the last compile began */
 };
 
 void tls_upstreams_deinit(struct tls_upstreams *upstreams);
@@ -27,6 +28,9 @@ void tls_upstreams_follow(struct tls_upstreams *upstreams, bool checks_all);
 struct tls_upstream *tls_upstreams_get(struct tls_upstreams *upstreams,
                                        const struct catalog *catalog, struct slice name,
                                        const struct service_spec *service);
+/* Whether a context or a Certificate changed during the last compile, so that the unchanged
+ * Services that share it need another compile. Does no I/O. */
+bool tls_upstreams_needs_compile(const struct tls_upstreams *upstreams);
 bool tls_upstreams_has_files(const struct tls_upstreams *upstreams);
 /* Whether a CA file has changed. Calls stat() on each. */
 bool tls_upstreams_is_stale(const struct tls_upstreams *upstreams);

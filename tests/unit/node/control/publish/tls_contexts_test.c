@@ -10,23 +10,33 @@
 
 #include <openssl/err.h>
 #include <openssl/ssl.h>
+#include <stdlib.h>
+#include <unistd.h>
 
 static struct catalog catalog;
 static struct tls_contexts maker;
 static struct error err;
 static X509 *made[3];
+static char pem_path[32], key_path[32];
+static uint64_t last_revision;
 
 static int begin(void **state)
 {
     (void)state;
     catalog_init(&catalog);
     tls_contexts_init(&maker);
+    strcpy(pem_path, "/tmp/tls_contexts.XXXXXX");
+    assert_int_equal(close(mkstemp(pem_path)), 0);
+    strcpy(key_path, "/tmp/tls_contexts.XXXXXX");
+    assert_int_equal(close(mkstemp(key_path)), 0);
     return 0;
 }
 
 static int end(void **state)
 {
     (void)state;
+    unlink(pem_path);
+    unlink(key_path);
     tls_contexts_deinit(&maker);
     catalog_deinit(&catalog);
     for (unsigned i = 0; i < 3; i++) {
@@ -218,9 +228,15 @@ static void an_unusable_replacement_fails_the_listener_until_it_is_fixed(void **
     assert_int_equal(serve_listener(true), 1);
 }
 
-static struct tls_upstream *upstream_of(const char *name, const char *tls)
+static void set_next_revision(enum kind kind, const char *name)
 {
-    struct tls_upstream *upstream = NULL;
+    const struct resource *resource = catalog_get(&catalog, kind, slice_from_string(name));
+
+    ((struct resource *)(uintptr_t)resource)->mod_revision = ++last_revision;
+}
+
+static void put_service(const char *name, const char *tls)
+{
     char text[256];
 
     snprintf(text, sizeof text,
@@ -228,11 +244,25 @@ static struct tls_upstream *upstream_of(const char *name, const char *tls)
                 "address: '127.0.0.1:1'}], tls: {%s}}\n",
              name, tls);
     put_object(&catalog, text);
+    set_next_revision(KIND_SERVICE, name);
+}
+
+static struct tls_upstream *dial_service(const char *name)
+{
+    struct tls_upstream *upstream = NULL;
     const struct resource *service =
         catalog_get(&catalog, KIND_SERVICE, slice_from_string(name));
+
     assert_int_equal(maker.hooks.dial(maker.hooks.owner, &catalog, service->name,
                                       service->service, &upstream, &err),
                      GW_OK);
+    return upstream;
+}
+
+static struct tls_upstream *upstream_of(const char *name, const char *tls)
+{
+    put_service(name, tls);
+    struct tls_upstream *upstream = dial_service(name);
     assert_null(tls_upstream_failure(upstream));
     return upstream;
 }
@@ -289,6 +319,181 @@ static void only_its_own_client_certificate_changes_the_context_of_a_service(voi
     tls_upstream_unref(renewed);
 }
 
+/* `cause` is part of the expected failure; NULL: the Service must work. */
+static void expect_service(const char *name, const char *cause)
+{
+    struct tls_upstream *upstream = dial_service(name);
+    const char *failure = tls_upstream_failure(upstream);
+
+    if (cause == NULL)
+        assert_null(failure);
+    else
+        assert_true(failure != NULL && strstr(failure, cause) != NULL);
+    tls_upstream_unref(upstream);
+}
+
+static void write_file(const char *path, struct slice text)
+{
+    FILE *file = fopen(path, "w");
+
+    assert_non_null(file);
+    assert_int_equal(fwrite(text.data, 1, text.size, file), text.size);
+    assert_int_equal(fclose(file), 0);
+}
+
+/* Writes a self-signed certificate and its key. */
+static void write_pem(void)
+{
+    put_certificate(0, "a.example", "b.example", "");
+    const struct certificate_spec *spec =
+        catalog_get(&catalog, KIND_CERTIFICATE, SLICE("c0"))->certificate;
+    write_file(pem_path, spec->chain.value);
+    write_file(key_path, spec->key.value);
+}
+
+static const char *with_ca_file(void)
+{
+    static char tls[96];
+
+    snprintf(tls, sizeof tls, "ca: {nodeFile: %s}", pem_path);
+    return tls;
+}
+
+/* Adds so many Certificates and contexts that a compile does not check their files. The
+ * caller releases the references. */
+static void exceed_check_limit(struct tls_upstream **ret_held)
+{
+    char tls[64];
+
+    begin_compile();
+    for (unsigned i = 0; i <= TLS_CHECKED_BY_COMPILE_MAX; i++) {
+        snprintf(tls, sizeof tls, "clientCertificate: missing%u", i);
+        put_service("filler", tls);
+        ret_held[i] = dial_service("filler");
+    }
+}
+
+static void release_fillers(struct tls_upstream **held)
+{
+    for (unsigned i = 0; i <= TLS_CHECKED_BY_COMPILE_MAX; i++)
+        tls_upstream_unref(held[i]);
+}
+
+static void check_removed_ca(void)
+{
+    write_pem();
+    begin_compile();
+    struct tls_upstream *first = upstream_of("a", with_ca_file());
+    assert_int_equal(truncate(pem_path, 0), 0);
+    begin_compile();
+    put_service("b", with_ca_file());
+    expect_service("b", "ca is empty");
+    expect_service("a", NULL);
+    begin_compile();
+    expect_service("b", "ca is empty");
+    expect_service("a", NULL);
+    put_service("a", with_ca_file());
+    expect_service("a", "ca is empty");
+    write_pem();
+    assert_true(tls_contexts_is_stale(&maker));
+    begin_compile();
+    expect_service("a", NULL);
+    expect_service("b", NULL);
+    tls_upstream_unref(first);
+}
+
+static void a_removed_ca_stays_only_for_unchanged_services(void **state)
+{
+    (void)state;
+    check_removed_ca();
+}
+
+static void a_new_service_checks_its_ca_file_among_many_contexts(void **state)
+{
+    struct tls_upstream *held[TLS_CHECKED_BY_COMPILE_MAX + 1];
+
+    (void)state;
+    exceed_check_limit(held);
+    check_removed_ca();
+    release_fillers(held);
+}
+
+static void an_unusable_internal_ca_fails_the_services_of_its_certificates(void **state)
+{
+    struct change change;
+
+    (void)state;
+    put_object(&catalog, GW "kind: Certificate\nmetadata: {name: c}\n"
+                            "spec: {hosts: [a.example], internal: {lifetime: 2h}}\n");
+    change_init(&change);
+    assert_true(
+        change_put(&change, resource_ref(catalog_any(&catalog, KIND_CERTIFICATE)), 1));
+    assert_int_equal(internal_ca_provide(&change, &catalog, time_wall_ms(), &err), GW_OK);
+    assert_true(catalog_apply(&catalog, &change, NULL, NULL));
+    change_deinit(&change);
+    begin_compile();
+    struct tls_upstream *first = upstream_of("a", "verify: none, clientCertificate: c");
+    put_object(&catalog, GW
+               "kind: Certificate\nmetadata: {name: " INTERNAL_CA_NAME "}\nspec: {chain: "
+               "{nodeFile: /missing/c.pem}, key: {nodeFile: /missing/c.key}}\n");
+    begin_compile();
+    expect_service("a", "issue certificate 'c'");
+    tls_upstream_unref(first);
+}
+
+/* Service a has failed, and a compile that began with `version` has read the missing file.
+ */
+static void expect_another_compile(uint64_t version)
+{
+    assert_true(tls_contexts_may_be_stale(&maker));
+    assert_true(tls_contexts_is_stale(&maker));
+    assert_int_not_equal(begin_compile(), version);
+    expect_service("a", NULL);
+    assert_false(tls_contexts_is_stale(&maker));
+}
+
+static void a_listener_that_finds_a_missing_file_repairs_its_services(void **state)
+{
+    struct tls_upstream *held[TLS_CHECKED_BY_COMPILE_MAX + 1];
+    char text[256];
+
+    (void)state;
+    exceed_check_limit(held);
+    snprintf(text, sizeof text,
+             GW "kind: Certificate\nmetadata: {name: c}\nspec: {chain: "
+                "{nodeFile: %s}, key: {nodeFile: %s}}\n",
+             pem_path, key_path);
+    put_object(&catalog, text);
+    put_object(&catalog, LISTENER("[c]"));
+    put_service("a", "verify: none, clientCertificate: c");
+    const uint64_t version = begin_compile();
+    struct tls_upstream *failed = dial_service("a");
+    assert_non_null(tls_upstream_failure(failed));
+    write_pem();
+    serve_listener(true);
+    expect_another_compile(version);
+    tls_upstream_unref(failed);
+    release_fillers(held);
+}
+
+static void a_service_that_finds_a_missing_ca_file_repairs_the_others(void **state)
+{
+    struct tls_upstream *held[TLS_CHECKED_BY_COMPILE_MAX + 1];
+
+    (void)state;
+    exceed_check_limit(held);
+    put_service("a", with_ca_file());
+    struct tls_upstream *failed = dial_service("a");
+    assert_non_null(tls_upstream_failure(failed));
+    write_pem();
+    const uint64_t version = begin_compile();
+    struct tls_upstream *second = upstream_of("b", with_ca_file());
+    expect_another_compile(version);
+    tls_upstream_unref(second);
+    tls_upstream_unref(failed);
+    release_fillers(held);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -305,6 +510,16 @@ int main(void)
                                         end),
         cmocka_unit_test_setup_teardown(
             only_its_own_client_certificate_changes_the_context_of_a_service, begin, end),
+        cmocka_unit_test_setup_teardown(a_removed_ca_stays_only_for_unchanged_services,
+                                        begin, end),
+        cmocka_unit_test_setup_teardown(
+            a_new_service_checks_its_ca_file_among_many_contexts, begin, end),
+        cmocka_unit_test_setup_teardown(
+            an_unusable_internal_ca_fails_the_services_of_its_certificates, begin, end),
+        cmocka_unit_test_setup_teardown(
+            a_listener_that_finds_a_missing_file_repairs_its_services, begin, end),
+        cmocka_unit_test_setup_teardown(
+            a_service_that_finds_a_missing_ca_file_repairs_the_others, begin, end),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
