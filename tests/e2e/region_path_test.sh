@@ -51,17 +51,23 @@ round() {
 }
 breakers() { gw 1 breakers -o json | jq -r ".breakers[] | select($1) | .service" | sort | tr '\n' ' '; }
 check "all are reached" round
+# The reason is region-path until the first probe fails, about two seconds later. A round can take
+# longer than that, so the reason is polled in the background.
+shows_reason() {
+    gw 1 explain breaker _path@eu >explained 2>&1 &&
+        grep -Eq '^state +(half-)?open' explained && grep -Eq '^reason +region-path' explained
+}
+wait_until 60 shows_reason &
+reason_poller=$!
 for service in $services; do
     curl -s --max-time 10 --unix-socket "${data[1]}/admin.sock" -o /dev/null \
         -d "{\"kind\":\"upstream\",\"service\":\"$service\",\"node\":\"eu-1\",\"for\":\"9m\"}" http://x/v1/cluster/faults
 done
-is_path() { round; [[ "$(breakers '.state == "open" and .region == "eu"')" == "_path "* ]]; }
+is_path() { round; [[ "$(breakers '(.state == "open" or .state == "half-open") and .region == "eu"')" == "_path "* ]]; }
 check "the way out is found broken" wait_until 40 is_path
 gw 1 breakers | sed 's/^/# /'
 expect 0 "it is explained" gw 1 explain breaker _path@eu
-# While the breaker is half-open, its reason is the probe.
-shows_reason() { round; prints '^reason  *region-path' gw 1 explain breaker _path@eu; }
-check "with the reason" wait_until 40 shows_reason
+check "with the reason" wait "$reason_poller"
 check "instead of each service" [ "$(breakers '.state != "closed"' | wc -w)" -le 4 ]
 # Each Service has one trial a second on the broken way, so on a slow machine no whole round is without one.
 is_relayed() { round; grep -q 200 "said.$1".*; }
