@@ -17,6 +17,9 @@ upstream_start hello
 nodes=1
 node_init 1 || { not_ok "found a cluster"; exit 1; }
 echo 'workers: 1' >>"${data[1]}/gwd.yaml"
+# The limit also counts memory that is only reserved. With stacks of 8 MiB, allocations would fail
+# before the node reaches its own limit on buffers.
+ulimit -S -s 2048
 ulimit -S -d $((256 * 1024))
 node_start 1
 ulimit -S -d "$(ulimit -H -d)"
