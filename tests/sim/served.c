@@ -14,6 +14,9 @@
 #define LEASE_BOUND_MS 8000
 /* Endpoints that failed requests are tried less often, since their siblings serve. */
 #define ENDPOINT_EXTRA_MS 20000
+/* Between a node's release of its lease and the result of its next probe, each message,
+ * commit and probe waits for a simulated turn. The product handles them as they arrive. */
+#define NEW_LEASE_EXTRA_US (3 * HEALTH_TURN_US)
 
 static uint64_t longest_open_ms(void)
 {
@@ -89,8 +92,15 @@ static void extend(struct sim *sim, int service, uint64_t for_ms)
             for_ms > CONNECTION_BOUND_MS ? for_ms + ENDPOINT_EXTRA_MS : for_ms);
 }
 
-static bool is_overdue(const struct sim *sim, uint64_t due_us)
+static bool is_overdue(const struct health_node *health, int name, uint64_t due_us)
 {
+    const struct sim *sim = health->node->sim;
+    const struct observed *observed = observed_find(health->observer, health_name(name));
+
+    /* It holds a lease that it claimed less than OBSERVER_CLAIM_MS ago. */
+    if (observed != NULL && observed->lease.epoch != 0 &&
+        health_time(health->node).now_ms < observed->claim_ms)
+        due_us += NEW_LEASE_EXTRA_US;
     return health_rules.has_series && sim->now_us > due_us &&
            sim->now_us > sim->upstreams->unsettled_us;
 }
@@ -121,7 +131,7 @@ void served_turn(struct health_node *health)
             extend(sim, service, TRIALS_BOUND_MS);
         if (observed != NULL && observed_is_endpoint(observed) &&
             health->tags[name].word.share == 0 && upstreams_has_checks(sim, service) &&
-            is_overdue(sim, sim->upstreams->endpoints_due_us[service]))
+            is_overdue(health, name, sim->upstreams->endpoints_due_us[service]))
             sim_violation(sim, "n%d keeps %.*s out, which is healthy", health->node->slot,
                           SLICE_ARG(health_name(name)));
     }
@@ -132,7 +142,7 @@ void served_refused(struct health_node *health, int service)
     struct sim *sim = health->node->sim;
     const uint64_t due_us = sim->upstreams->served_due_us[service];
 
-    if (is_overdue(sim, due_us))
+    if (is_overdue(health, service * (1 + HEALTH_ENDPOINTS), due_us))
         sim_violation(
             sim, "n%d refuses a request to s%d, which is healthy, %llu ms after the bound",
             health->node->slot, service, (unsigned long long)(sim->now_us - due_us) / 1000);
