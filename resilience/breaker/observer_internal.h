@@ -52,8 +52,8 @@ struct survey {
     uint64_t turn; /* in which it was made */
     /* Numbers of endpoints: */
     uint32_t drained;
-    uint32_t down;        /* ejected, or their checks fail */
-    uint32_t unreachable; /* down, or failing to connect */
+    uint32_t down;        /* ejected for failures, or their checks fail */
+    uint32_t unreachable; /* down, held down, or failing to connect */
     uint32_t tried;       /* down, avoided, or with a failure in the window */
     /* Of the endpoints in use: */
     uint32_t run;           /* the sum of their failures in a row */

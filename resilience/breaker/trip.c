@@ -135,6 +135,14 @@ static bool is_succeeding(const struct window *window, const struct breaker_rule
                                   : SIBLING_SUCCESSES);
 }
 
+/* An operator's hold is no evidence that the endpoint fails, nor is the wait for the first
+ * probe after it. A panic sends requests to such an endpoint, and it may serve them. */
+static bool is_out_by_operator(const struct observed *endpoint)
+{
+    return endpoint->record != NULL && breaker_is_out(endpoint->record) &&
+           !breaker_is_found_out(endpoint->record);
+}
+
 static void survey_endpoint(struct survey *survey, const struct observed *endpoint,
                             uint64_t now_ms)
 {
@@ -145,7 +153,8 @@ static void survey_endpoint(struct survey *survey, const struct observed *endpoi
     const bool is_away = observed_is_kept_away(endpoint, now_ms);
 
     survey->drained += observed_is_drained(endpoint);
-    survey->down += is_down;
+    survey->down +=
+        observed_has_fallen(endpoint, now_ms) || (is_down && !is_out_by_operator(endpoint));
     survey->unreachable +=
         is_down || (window->run_unreachable > 0 && !observed_is_drained(endpoint));
     survey->tried +=

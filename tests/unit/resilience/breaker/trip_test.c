@@ -311,6 +311,27 @@ static void failing_checks_confirm_one_client(void **state)
     assert_true(is_out("app"));
 }
 
+static void endpoints_that_an_operator_holds_down_do_not_confirm_one_client(void **state)
+{
+    (void)state;
+    configure(2, 0, "");
+    struct breaker held = {.state = BREAKER_FORCED_OPEN,
+                           .reason = BREAKER_BY_OPERATOR,
+                           .index = 5,
+                           .rules = c->rules};
+    record(c, "app/a:1@eu", &held);
+    held.state = BREAKER_HALF_OPEN; /* the hold has just ended */
+    held.reason = BREAKER_BY_EXPIRY;
+    record(c, "app/b:1@eu", &held);
+    step();
+    assert_int_equal(count_out(), 2);
+    fail_all(2, 100);
+    traffic(3000, 50, 7);
+    assert_int_equal(refused + bad_votes, 0);
+    traffic(3000, 50, MANY);
+    assert_true(refused > 0);
+}
+
 static void an_endpoint_that_begins_to_return_500_is_ejected_at_once(void **state)
 {
     (void)state;
@@ -475,6 +496,7 @@ int main(void)
         TEST(old_failures_do_not_confirm_one_client),
         TEST(failures_that_overflow_the_ring_are_not_a_second_client),
         TEST(failing_checks_confirm_one_client),
+        TEST(endpoints_that_an_operator_holds_down_do_not_confirm_one_client),
         TEST(an_endpoint_that_begins_to_return_500_is_ejected_at_once),
         TEST(three_failures_eject_an_endpoint_of_a_flawless_service),
         TEST(a_quiet_service_needs_five_failures),
