@@ -539,7 +539,7 @@ static void assert_rebuilt(struct world *world, struct runtime_config **runtime,
     char rebuilt[8] = "";
 
     assert_non_null(next);
-    for (char name = 'a'; name <= 'e'; name++)
+    for (int name = 'a'; name <= 'e'; name++)
         if (routes_find(next, slice_of(&name, 1)) !=
             routes_find(*runtime, slice_of(&name, 1)))
             rebuilt[strlen(rebuilt)] = name;
