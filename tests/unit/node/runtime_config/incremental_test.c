@@ -539,10 +539,10 @@ static void assert_rebuilt(struct world *world, struct runtime_config **runtime,
     char rebuilt[8] = "";
 
     assert_non_null(next);
-    for (int name = 'a'; name <= 'e'; name++)
-        if (routes_find(next, slice_of(&name, 1)) !=
-            routes_find(*runtime, slice_of(&name, 1)))
-            rebuilt[strlen(rebuilt)] = name;
+    for (const char *name = "abcde"; *name != '\0'; name++)
+        if (routes_find(next, slice_of(name, 1)) !=
+            routes_find(*runtime, slice_of(name, 1)))
+            rebuilt[strlen(rebuilt)] = *name;
     assert_string_equal(rebuilt, names);
     runtime_config_unref(*runtime);
     *runtime = next;
