@@ -151,7 +151,7 @@ def served(workspace: Workspace) -> Iterator[Row]:
         for _ in range(100):
             body = str(next(versions))
             began = time.perf_counter()
-            nodes[0].apply([resource('Route', 'probe', match={'hosts': ['probe.example']}, respond={'body': body})])
+            nodes[0].apply([resource('Route', 'probe', match={'hosts': ['probe.example']}, respond={'body': {'inline': body}})])
             times.append((time.perf_counter() - began) * 1000)
             if any(list(node.get([('probe.example', '/')])) != [(200, body.encode())] for node in nodes):
                 raise SetupError('apply returned before all nodes served the change')
