@@ -67,8 +67,9 @@ same "endpoints are selected by their labels" "a b, b, c" "$(labelled disk=ssd),
 same "and listed with them" r1 "$(gw 1 health -o json | jq -r '.items[] | select(.endpoint == "a") | .labels.rack')"
 expect 8 "what is no selector is refused" gw 1 health -l =r1
 
-for user in 1 2 3 4 5 6 7 8; do
-    for _ in 1 2 3; do who -H "x-user: $user"; done | sort -u | tr -d '\n'
+# The ring depends on the endpoints' ports, which differ in every run. With few keys, all would sometimes map to one endpoint.
+for user in {1..40}; do
+    who -H "x-user: $user" "$url/who" "$url/who" | sort -u | tr -d '\n'
     echo
 done >users
 same "each key stays at one endpoint, and both have some" "a b" "$(sort -u users | tr '\n' ' ' | sed 's/ $//')"

@@ -64,6 +64,10 @@ static int who(const char *header)
     return number;
 }
 
+/* The ring depends on the endpoints' random ports. With few keys, all would sometimes map
+ * to one endpoint. */
+enum { KEY_COUNT = 40 };
+
 static void a_key_in_a_header_or_cookie_finds_its_endpoint(void **state)
 {
     (void)state;
@@ -76,7 +80,7 @@ static void a_key_in_a_header_or_cookie_finds_its_endpoint(void **state)
         int seen[3] = {0};
         snprintf(service, sizeof service, "  balance: hash\n  hash: %s\n", ways[w].by);
         gateway_start(&gateway, yaml_of(service, "  service: pair\n"));
-        for (int user = 0; user < 16; user++) {
+        for (int user = 0; user < KEY_COUNT; user++) {
             snprintf(line, sizeof line, "%s%d", ways[w].line, user);
             int number = who(line);
             for (int i = 0; i < 3; i++)
@@ -94,7 +98,7 @@ static void a_path_finds_its_endpoint(void **state)
     (void)state;
     gateway_start(&gateway,
                   yaml_of("  balance: hash\n  hash: {by: path}\n", "  service: pair\n"));
-    for (int page = 0; page < 16; page++) {
+    for (int page = 0; page < KEY_COUNT; page++) {
         int first = 0;
         for (int i = 0; i < 3; i++) { /* whatever the query is */
             char request[128];
