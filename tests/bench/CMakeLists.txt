@@ -13,9 +13,10 @@ add_executable(inside inside.c)
 target_link_libraries(inside PRIVATE gw_raft)
 set_target_properties(inside PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests/bench)
 # Helper programs of tests/bench/proxy.sh.
-foreach(program origin floor idle handshakes pace)
+foreach(program origin floor ring_floor idle handshakes pace)
   add_executable(bench_${program} ${program}.c)
   target_link_libraries(bench_${program} PRIVATE PkgConfig::OPENSSL Threads::Threads)
   set_target_properties(bench_${program} PROPERTIES OUTPUT_NAME ${program}
                         RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests/bench)
 endforeach()
+target_link_libraries(bench_ring_floor PRIVATE PkgConfig::URING)

@@ -13,12 +13,14 @@ function worse_ratio(workload,    nginx, haproxy) {
 }
 function by_better(workload, most) { row(workload, "CPU by the better of nginx and HAProxy", worse_ratio(workload), most, "%9.2f") }
 # Where `auto` fell back to epoll, there is no figure for io_uring.
-function by_backend(workload, most,    epoll, ring) {
+function by_backend(workload, most,    epoll, ring, least) {
     epoll = worse_ratio(workload "-epoll"); ring = backend[workload ":"] == "io_uring" ? worse_ratio(workload) : ""
     if (epoll == "") return
+    least = worse_ratio(workload "-ring_floor")
     if (!backend_rows++)
-        printf "CPU per request, by the better of nginx and HAProxy\n%-10s %9s %9s %9s\n", "workload", "epoll", "io_uring", "at most"
-    printf "%-10s %9.2f %9s %9.2f  %s\n", workload, epoll, (ring == "" ? "-" : ring), most,
+        printf "CPU per request, by the better of nginx and HAProxy\n%-10s %9s %9s %10s %9s\n", "workload", "epoll", "io_uring",
+            "ring_floor", "at most"
+    printf "%-10s %9.2f %9s %10s %9.2f  %s\n", workload, epoll, (ring == "" ? "-" : ring), (least == "" ? "-" : least), most,
         (ring == "" ? "io_uring is not available" : ring + 0 <= most ? "met" : "MISSED")
 }
 function by_all(workload, most, of_floor) { by_better(workload, most); by(workload, "floor", "the floor", of_floor) }

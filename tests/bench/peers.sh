@@ -212,6 +212,7 @@ h2o_reload() { kill -HUP "$2"; }
 peer_can() { # NAME WORKLOAD
     case $1:$2 in
     floor:W1 | floor:W2 | floor:W3 | floor:W4 | floor:W5 | floor:W5r | floor:W8 | floor:W8t | floor:latency) return 0 ;;
-    floor:* | h2o:W9 | h2o:policies | h2o:W11) return 1 ;;
+    ring_floor:W1 | ring_floor:W3) return 0 ;;
+    floor:* | ring_floor:* | h2o:W9 | h2o:policies | h2o:W11) return 1 ;;
     esac
 }

@@ -22,9 +22,9 @@
 # Every proxy has one worker (ours: gwd, a cluster of one, see sut.sh) on PROXY_CPU (0); the load
 # and its origin are on LOAD_CPU (1). Rounds rotate, so that background load affects all equally.
 # The cost is processor time of all threads of a proxy, by the scheduler's account. `floor` relays
-# with four system calls a request and no features. Proxies that are not installed are left out by
-# name, workloads that need what `apply` refuses are skipped by name. No figure has a limit.
-# GW_ROUNDS (5; W10: 7) and GW_SECONDS (2) set the duration, GW_PEERS ("floor nginx haproxy h2o")
+# with four system calls a request and no features, and `ring_floor` with io_uring. Proxies that are not
+# installed are left out by name, workloads that need what `apply` refuses are skipped by name. No figure has a limit.
+# GW_ROUNDS (5; W10: 7) and GW_SECONDS (2) set the duration, GW_PEERS ("floor ring_floor nginx haproxy h2o")
 # the other proxies, GW_IDLE (10000) the connections in W8, GW_ROUTES (100000) the routes in W6.
 # `gw` has the default `io: auto`. In W1, W3, W4, W7, W9 and latency, ours also takes part with each
 # `io` setting in GW_IO ("epoll"), under that name.
@@ -118,9 +118,9 @@ start() { # NAME; false: it is not there
         GW_BIN=$(bin_of "$1") taskset -c "$proxy_cpu" "$here/sut.sh" run >"$where/log" 2>&1 &
         limit=90
         ;;
-    floor)
+    floor | ring_floor)
         if needs_tls; then set -- "$1" "$cert" "$key"; fi
-        taskset -c "$proxy_cpu" "$GW_BIN/../tests/bench/floor" "${port[$1]}" "$origin" "${@:2}" >"$where/log" 2>&1 &
+        taskset -c "$proxy_cpu" "$GW_BIN/../tests/bench/${program[$1]}" "${port[$1]}" "$origin" "${@:2}" >"$where/log" 2>&1 &
         ;;
     *)
         "${program[$1]}_write" "${mode[$1]}" "$where" "${port[$1]}"
@@ -166,9 +166,9 @@ choose() { # whom, for the workload
     observe) add W1 gw base; return ;;
     workers) add two-workers gw base; return ;;
     esac
-    for peer in ${GW_PEERS:-floor nginx haproxy h2o}; do
+    for peer in ${GW_PEERS:-floor ring_floor nginx haproxy h2o}; do
         peer_can "$peer" "$workload" || continue
-        if [ "$peer" != floor ] && ! command -v "$peer" >/dev/null; then
+        if [ "${peer#ring_}" != floor ] && ! command -v "$peer" >/dev/null; then
             echo "$workload: $peer is not installed, left out"
             continue
         fi

@@ -36,6 +36,9 @@ END {
         if (workload == "workers") { if (name == "two-workers") ratio("workers", "two-workers", "gw") }
         else if (name ~ /^gw-/) ratio(workload substr(name, 3), name, "W1")
         else if (name != "gw") ratio(workload, "gw", name)
-        if (name == "nginx" || name == "haproxy") ratio(workload "-epoll", "epoll", name)
+        if (name == "nginx" || name == "haproxy") {
+            ratio(workload "-epoll", "epoll", name)
+            ratio(workload "-ring_floor", "ring_floor", name)
+        }
     }
 }

@@ -218,26 +218,34 @@ def header_routes(workspace: Workspace) -> Iterator[Row]:
 
 
 def latency(workspace: Workspace) -> Iterator[Row]:
-    """The proxy's p99 at 2,000 requests a second, with and without 100 changes a second."""
-    def p99_us(node: Node, size: int, changes_per_s: int) -> float:
+    """The proxy's p99 at 2,000 requests a second, with and without 100 changes a second.
+
+    The same changes on an unrelated node show how much of the difference comes from sharing the machine's cores.
+    """
+    def p99_us(node: Node, size: int, changed: Node | None) -> float:
         with concurrent.futures.ThreadPoolExecutor(1) as pool:
             began, load = time.monotonic(), pool.submit(run, TOOLS / 'pace', node.port, 2000, 3, 32)
-            for change in range(3 * changes_per_s):
-                time.sleep(max(0, began + change / changes_per_s - time.monotonic()))
-                node.apply([catalogs.route(random.randrange(size), next(versions))], waits=False)
+            if changed is not None:
+                for change in range(300):
+                    time.sleep(max(0, began + change / 100 - time.monotonic()))
+                    changed.apply([catalogs.route(random.randrange(size), next(versions))], waits=False)
             _, count, errors, _, _, p99, *_ = load.result().split()
         if int(errors) or time.monotonic() - began > 3.5:
             raise SetupError(f'{errors} of {count} requests failed, and the round took {time.monotonic() - began:.1f} of 3 s')
         return float(p99)
 
     port = start_origin(workspace)
+    load_route = resource('Route', 'load', match={'hosts': ['bench.example']}, service='app')
     for size in 10000, 100000:
-        node = start_with(workspace, with_routes(port, size) + [
-            resource('Route', 'load', match={'hosts': ['bench.example']}, service='app')])
+        node, other = (start_with(workspace, with_routes(port, size) + [load_route]) for _ in range(2))
         time.sleep(3)
-        rounds = [(p99_us(node, size, 0), p99_us(node, size, 100)) for _ in range(ROUNDS)]
-        yield Row('proxy p99, no changes', size, 'us', [quiet for quiet, _ in rounds])
-        yield Row('the same at 100 changes/s, by that', size, 'x', [busy / quiet for quiet, busy in rounds], 1.2)
+        rounds = [[p99_us(node, size, changed) for changed in (None, node, other)] for _ in range(ROUNDS)]
+        quiet, busy, shared = map(list, zip(*rounds))
+        yield Row('proxy p99, no changes', size, 'us', quiet)
+        yield Row('the same at 100 changes/s, by that', size, 'x', ratios(busy, quiet), 1.2)
+        yield Row('the same if another node is changed', size, 'x', ratios(shared, quiet))
+        for each in node, other:
+            workspace.processes[each.dir.name].terminate()
 
 
 # --- health checks ---
