@@ -1,4 +1,3 @@
-/* There are few files, and most are small, so they are found by a linear search. */
 #include "node/control/publish/file_cache.h"
 
 #include "base/log.h"
@@ -10,7 +9,7 @@
 
 #include <stdlib.h>
 
-struct page {
+struct cached_file {
     char *path; /* owned */
     struct buffer marks, content;
     bool is_sent; /* its content is sent to clients */
@@ -20,115 +19,111 @@ struct page {
     uint64_t round;     /* the compile that last used it */
 };
 
-static void page_deinit(struct page *page)
+static void cached_file_free(struct cached_file *file)
 {
-    free(page->path);
-    buffer_deinit(&page->marks);
-    buffer_wipe(&page->content);
+    free(file->path);
+    buffer_deinit(&file->marks);
+    buffer_wipe(&file->content);
+    free(file);
 }
 
-static enum node_file_use use_of(const struct page *page)
+static enum node_file_use use_of(const struct cached_file *file)
 {
-    return page->is_sent ? NODE_FILE_SERVED : NODE_FILE_PRIVATE;
+    return file->is_sent ? NODE_FILE_SERVED : NODE_FILE_PRIVATE;
 }
 
 /* A change of permissions, of the file or of a parent directory, does not change the
  * file stamp. */
-static bool is_stale(const struct page *page)
+static bool is_stale(const struct cached_file *file)
 {
     struct error err;
 
-    return file_stamp_has_changed(&page->marks) ||
-           node_file_check(page->path, use_of(page), &err) != page->access;
+    return file_stamp_has_changed(&file->marks) ||
+           node_file_check(file->path, use_of(file), &err) != file->access;
 }
 
 /* A file that cannot be read keeps its last content, unless it has become forbidden. */
-static void read_page(struct page *page)
+static void read_again(struct cached_file *file)
 {
     struct buffer fresh;
 
-    buffer_reset(&page->marks);
-    file_stamp_note(&page->marks, page->path);
+    buffer_reset(&file->marks);
+    file_stamp_note(&file->marks, file->path);
     buffer_init(&fresh, 0);
-    page->access = node_file_check(page->path, use_of(page), &page->err);
-    page->err = ERROR_NONE;
-    if (keyfile_read_named(page->path, use_of(page),
-                           page->is_sent ? FILE_CACHE_FILE_MAX : FILE_CACHE_LIST_MAX,
-                           &fresh, &page->err) == GW_OK &&
-        (page->is_sent || text_normalize(&fresh, &page->err) == GW_OK)) {
-        buffer_wipe(&page->content);
-        page->content = fresh;
-        page->has_content = true;
+    file->access = node_file_check(file->path, use_of(file), &file->err);
+    file->err = ERROR_NONE;
+    if (keyfile_read_named(file->path, use_of(file),
+                           file->is_sent ? FILE_CACHE_FILE_MAX : FILE_CACHE_LIST_MAX,
+                           &fresh, &file->err) == GW_OK &&
+        (file->is_sent || text_normalize(&fresh, &file->err) == GW_OK)) {
+        buffer_wipe(&file->content);
+        file->content = fresh;
+        file->has_content = true;
         return;
     }
     buffer_wipe(&fresh);
-    if (page->err.code == GW_FORBIDDEN) {
-        buffer_wipe(&page->content);
-        page->has_content = false;
+    if (file->err.code == GW_FORBIDDEN) {
+        buffer_wipe(&file->content);
+        file->has_content = false;
     }
-    if (page->has_content)
+    if (file->has_content)
         log_event(
             LOG_ERROR, "http",
-            page->is_sent ? "an answer's body stays as it was"
+            file->is_sent ? "an answer's body stays as it was"
                           : "a file's content stays as it was",
-            LOG_STR("why", page->err.text),
+            LOG_STR("why", file->err.text),
             LOG_MESSAGE("could not read a file again; its previous content stays in use"));
 }
 
-static struct page *page_of(struct file_cache *cache, struct slice path, bool is_sent)
+static struct cached_file *find_or_add(struct file_cache *cache, struct slice path,
+                                       bool is_sent)
 {
-    for (size_t i = 0; i < cache->count; i++)
-        if (cache->items[i].is_sent == is_sent &&
-            slice_equal(slice_from_string(cache->items[i].path), path))
-            return &cache->items[i];
-    if (cache->count == cache->capacity) {
-        size_t capacity = cache->capacity == 0 ? 8 : 2 * cache->capacity;
-        struct page *grown = realloc(cache->items, capacity * sizeof *grown);
-        if (grown == NULL)
-            return NULL;
-        cache->items = grown;
-        cache->capacity = capacity;
-    }
-    char *copy = slice_to_string(path);
-    if (copy == NULL)
+    struct table *files = &cache->files[is_sent ? NODE_FILE_SERVED : NODE_FILE_PRIVATE];
+    struct cached_file *file = table_get(files, path);
+
+    if (file != NULL)
+        return file;
+    if ((file = malloc(sizeof *file)) == NULL)
         return NULL;
-    struct page *page = &cache->items[cache->count++];
-    *page = (struct page){.path = copy, .is_sent = is_sent};
-    buffer_init(&page->marks, 0);
-    buffer_init(&page->content, 0);
-    return page;
+    *file = (struct cached_file){.path = slice_to_string(path), .is_sent = is_sent};
+    buffer_init(&file->marks, 0);
+    buffer_init(&file->content, 0);
+    if (file->path != NULL && table_put(files, (struct slice){file->path, path.size}, file))
+        return file;
+    cached_file_free(file);
+    return NULL;
 }
 
 /* Returns the file with its content for this compile, or NULL with `err` set. */
-static struct page *current_page(struct file_cache *cache, struct slice path, bool is_sent,
-                                 struct error *err)
+static struct cached_file *current_file(struct file_cache *cache, struct slice path,
+                                        bool is_sent, struct error *err)
 {
-    struct page *page = page_of(cache, path, is_sent);
+    struct cached_file *file = find_or_add(cache, path, is_sent);
 
-    if (page == NULL) {
+    if (file == NULL) {
         error_set(err, GW_NO_MEMORY, "out of memory");
         return NULL;
     }
-    if (page->round != cache->round) {
-        page->round = cache->round;
-        if (!page->has_content || is_stale(page))
-            read_page(page);
+    if (file->round != cache->round) {
+        file->round = cache->round;
+        if (!file->has_content || (cache->checks_files && is_stale(file)))
+            read_again(file);
     }
-    if (!page->has_content) {
-        *err = page->err;
+    if (!file->has_content) {
+        *err = file->err;
         return NULL;
     }
-    return page;
+    return file;
 }
 
 static enum result read_file(void *owner, struct slice path, struct slice *ret_content,
                              struct error *err)
 {
-    struct page *page = current_page(owner, path, true, err);
+    struct cached_file *file = current_file(owner, path, true, err);
 
-    if (page == NULL)
+    if (file == NULL)
         return err->code;
-    *ret_content = buffer_slice(&page->content);
+    *ret_content = buffer_slice(&file->content);
     return GW_OK;
 }
 
@@ -139,10 +134,10 @@ static enum result open_content(void *owner, const struct resource *resource,
     struct file_cache *cache = owner;
 
     if (blob->form == BLOB_NODE_FILE) {
-        const struct page *page = current_page(cache, blob->value, false, err);
-        if (page == NULL)
+        const struct cached_file *file = current_file(cache, blob->value, false, err);
+        if (file == NULL)
             return err->code;
-        *ret_content = buffer_slice(&page->content);
+        *ret_content = buffer_slice(&file->content);
         return GW_OK;
     }
     buffer_wipe(&cache->unsealed);
@@ -158,15 +153,19 @@ void file_cache_init(struct file_cache *cache)
 {
     *cache = (struct file_cache){
         .hooks = {.owner = cache, .read = read_file, .open = open_content}};
+    for (size_t i = 0; i < FILE_CACHE_USES; i++)
+        table_init(&cache->files[i]);
 }
 
 void file_cache_deinit(struct file_cache *cache)
 {
-    for (size_t i = 0; i < cache->count; i++)
-        page_deinit(&cache->items[i]);
-    free(cache->items);
-    cache->items = NULL;
-    cache->count = cache->capacity = 0;
+    const struct table_slot *slot;
+
+    for (size_t i = 0; i < FILE_CACHE_USES; i++) {
+        for (size_t at = 0; (slot = table_next(&cache->files[i], &at)) != NULL;)
+            cached_file_free(slot->value);
+        table_deinit(&cache->files[i]);
+    }
     buffer_wipe(&cache->unsealed);
     secret_keys_wipe(&cache->keys);
 }
@@ -174,6 +173,20 @@ void file_cache_deinit(struct file_cache *cache)
 static bool is_same_key(const struct seal_key *a, const struct seal_key *b)
 {
     return memcmp(a->bytes, b->bytes, sizeof a->bytes) == 0;
+}
+
+static void drop_unused(struct table *files, uint64_t round)
+{
+    const struct table_slot *slot;
+
+    for (size_t at = 0; (slot = table_next(files, &at)) != NULL;)
+        if (((const struct cached_file *)slot->value)->round != round)
+            cached_file_free(table_remove(files, slot->key));
+}
+
+static size_t file_count(const struct file_cache *cache)
+{
+    return cache->files[NODE_FILE_PRIVATE].count + cache->files[NODE_FILE_SERVED].count;
 }
 
 void file_cache_begin(struct file_cache *cache, const struct secret_keys *keys)
@@ -184,26 +197,25 @@ void file_cache_begin(struct file_cache *cache, const struct secret_keys *keys)
         cache->hooks.key_version++;
     cache->keys = *keys;
     buffer_wipe(&cache->unsealed);
-    for (size_t i = 0; i < cache->count;) {
-        if (cache->items[i].round == cache->round) {
-            i++;
-            continue;
-        }
-        page_deinit(&cache->items[i]);
-        cache->items[i] = cache->items[--cache->count];
-    }
+    for (size_t i = 0; i < FILE_CACHE_USES; i++)
+        drop_unused(&cache->files[i], cache->round);
     cache->round++;
+    cache->checks_files = cache->has_stale || file_count(cache) <= FILE_CACHE_CHECKED_MAX;
+    cache->has_stale = false;
 }
 
-bool file_cache_is_stale(const struct file_cache *cache)
+bool file_cache_is_stale(struct file_cache *cache)
 {
-    for (size_t i = 0; i < cache->count; i++)
-        if (is_stale(&cache->items[i]))
-            return true;
-    return false;
+    const struct table_slot *slot;
+
+    for (size_t i = 0; i < FILE_CACHE_USES; i++)
+        for (size_t at = 0;
+             !cache->has_stale && (slot = table_next(&cache->files[i], &at)) != NULL;)
+            cache->has_stale = is_stale(slot->value);
+    return cache->has_stale;
 }
 
 bool file_cache_has_files(const struct file_cache *cache)
 {
-    return cache->count > 0;
+    return file_count(cache) > 0;
 }

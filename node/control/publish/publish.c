@@ -127,7 +127,7 @@ static enum result publish_open(struct control *control, struct error *err)
         return error_set(err, GW_NO_MEMORY, "out of memory");
     jwks_fetch_open_cache(control->jwks_fetch, control->options.data_dir);
     tls_contexts_init(&publish_state(control)->maker);
-    file_cache_init(&publish_state(control)->pages);
+    file_cache_init(&publish_state(control)->files);
     return GW_OK;
 }
 
@@ -151,7 +151,7 @@ static struct compile_options options_for(struct control *control, uint64_t revi
                                      control->has_other_key};
 
     tls_contexts_begin(&publish->maker, &keys);
-    file_cache_begin(&publish->pages, &keys);
+    file_cache_begin(&publish->files, &keys);
     publish->jwks_fetch_version = jwks_fetch_version(control->jwks_fetch);
     memcpy(publish->region, control->region, sizeof publish->region);
     memcpy(publish->zone, control->zone, sizeof publish->zone);
@@ -172,7 +172,7 @@ static struct compile_options options_for(struct control *control, uint64_t revi
                                     .gateways = publish->relays.gateways,
                                     .gateway_count = publish->relays.count,
                                     .tls = &publish->maker.hooks,
-                                    .files = &publish->pages.hooks,
+                                    .files = &publish->files.hooks,
                                     .keys = jwks_fetch_lend(control->jwks_fetch),
                                     .on_unused = unused,
                                     .context = publish};
@@ -284,6 +284,8 @@ static uint64_t pause_for(uint64_t took_us)
     return clamp(took_us * REST_FACTOR, rest, REST_MAX_US);
 }
 
+static void start_file_check(struct control *control);
+
 static void compile_done(struct job *job)
 {
     struct control *control = job->owner;
@@ -313,6 +315,8 @@ static void compile_done(struct job *job)
                   LOG_U64("revision", revision), LOG_STR("why", publish->err.text),
                   LOG_MESSAGE("could not compile the configuration"));
     }
+    if (publish->is_look_due && !control->is_ending)
+        start_file_check(control);
     if (publish->has_wanted && !control->is_ending)
         publish_start(control);
 }
@@ -424,11 +428,10 @@ static enum result publish_first(struct control *control, struct error *err)
 
 static void file_check_run(struct job *job)
 {
-    struct control *control = job->owner;
+    struct publish *publish = publish_state(job->owner);
+    const bool has_stale_file = file_cache_is_stale(&publish->files);
 
-    publish_state(control)->is_stale =
-        tls_contexts_is_stale(&publish_state(control)->maker) ||
-        file_cache_is_stale(&publish_state(control)->pages);
+    publish->is_stale = tls_contexts_is_stale(&publish->maker) || has_stale_file;
 }
 
 static void file_check_done(struct job *job)
@@ -447,11 +450,12 @@ static void start_file_check(struct control *control)
 {
     struct publish *publish = publish_state(control);
 
-    if (publish->compiling != NULL || publish->is_looking || control->is_draining)
+    publish->is_look_due = publish->compiling != NULL;
+    if (publish->is_look_due || publish->is_looking || control->is_draining)
         return;
     tls_contexts_correct_clock(&publish->maker, clocks_correction_ms(control));
     if (!tls_contexts_may_be_stale(&publish->maker) &&
-        !file_cache_has_files(&publish->pages))
+        !file_cache_has_files(&publish->files))
         return;
     publish->is_looking = true;
     job_start(&publish->look, control->loop, file_check_run, file_check_done, control);
@@ -466,7 +470,7 @@ static void publish_close(struct control *control)
     discovered_unref(publish_state(control)->discovered);
     publish_state(control)->discovered = NULL;
     tls_contexts_deinit(&publish_state(control)->maker);
-    file_cache_deinit(&publish_state(control)->pages);
+    file_cache_deinit(&publish_state(control)->files);
     jwks_fetch_free(control->jwks_fetch);
     control->jwks_fetch = NULL;
     relay_peers_close(control);

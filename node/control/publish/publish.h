@@ -22,7 +22,7 @@ struct publish {
     struct catalog_version *compiling; /* NULL: no compile is running */
     struct compile_options options;
     struct tls_contexts maker;
-    struct file_cache pages;
+    struct file_cache files;
     char region[64], zone[64];
     struct relay_peers relays;
     struct runtime_config *fresh;
@@ -32,6 +32,7 @@ struct publish {
     /* The job that checks whether the files that a compile read have changed. */
     struct job look;
     bool is_looking, is_stale;
+    bool is_look_due; /* it starts when the running compile ends */
 
     /* The pause between two compiles. */
     uint64_t began_us, rest_until_us;

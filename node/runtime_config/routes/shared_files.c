@@ -1,6 +1,6 @@
 /* The node files that Routes and Policies read. Each is an object that records the outcome
- * of reading it. Every compile reads the files again, which costs a stat() and a hash for
- * each, and rebuilds the users of those whose outcome differs. */
+ * of reading it. Every compile hashes the content that the node has cached for each, and
+ * rebuilds the users of those whose outcome differs. */
 #include "node/runtime_config/runtime_config_internal.h"
 
 #include "base/hash.h"
