@@ -5,8 +5,8 @@
 #
 # For each size (default: 10 and 100), it joins that many processes on loopback, each on an
 # address of its own. It measures the idle cluster for GW_SECONDS (10), applies GW_CHANGES (20)
-# changes, kills the leader, and then kills and restarts all nodes. It fails unless every node
-# serves the change after each step and at most 7 nodes vote. No figure has a limit.
+# changes, kills an endpoint and the leader, and then kills and restarts all nodes. It fails unless
+# every node follows each step and at most 7 nodes vote. No figure has a limit.
 # On a machine that is too busy for the default Raft timeouts, set GW_RAFT_PROFILE=wan.
 # shellcheck disable=SC2015 # `fail` is meant to run when any step of a chain fails
 set -u
@@ -113,6 +113,25 @@ measure_changes() {
     row 'gwctl apply to served on all, median / slowest' "$(median "$dir/served") / $(sort -n "$dir/served" | tail -n 1)" ms
 }
 
+all_log() { # EVENT: for the endpoint of measure_verdict, and decided by the cluster
+    local i logs=()
+    for ((i = 1; i <= nodes; i++)); do logs+=("${data[i]}.log"); done
+    [ "$(grep -alE "\"$1\".*\"upstream\":\"pair/[^\"]*:${upstream_port[dying]}\".*\"by\":\"cluster\"" "${logs[@]}" | wc -l)" = "$nodes" ]
+}
+
+# There is no traffic, so the verdict rests on the few nodes that check the endpoint.
+measure_verdict() {
+    local began
+    upstream_start dying && upstream_start living || fail "could not start the upstreams"
+    apply "$leader" --wait all --timeout 60s >/dev/null <<<'{"apiVersion":"gw/v1","kind":"Service","metadata":{"name":"pair"},
+        "spec":{"endpoints":[{"name":"dying","address":"127.0.0.1:'"${upstream_port[dying]}"'"},
+                             {"name":"living","address":"127.0.0.1:'"${upstream_port[living]}"'"}]}}' || fail "could not add a Service"
+    began=$(now_ms)
+    kill "${upstream_pid[dying]}"
+    wait_until 120 all_log 'upstream gets no requests' || fail "not all nodes eject a dead endpoint"
+    row 'endpoint killed, until all nodes eject it' $(($(now_ms) - began)) ms
+}
+
 measure_recovery() {
     local i began
     began=$(now_ms)
@@ -137,6 +156,7 @@ measure() (
     join_all
     measure_idle
     measure_changes
+    measure_verdict
     measure_recovery 2> >(grep -v ' Killed ' >&2)
 )
 
