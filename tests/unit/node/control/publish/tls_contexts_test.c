@@ -1,6 +1,7 @@
 /* Which Certificate a client is shown: from the objects to a handshake in memory. */
 #include "node/control/publish/tls_contexts.h"
 
+#include "base/rng.h"
 #include "base/time.h"
 #include "net/tls/tls_server.h"
 #include "node/control/util/internal_ca.h"
@@ -86,22 +87,28 @@ static void put_certificate(unsigned n, const char *one, const char *two, const 
     key_free(key);
 }
 
-/* Of a Listener with both: the one that a handshake for the name proves; -1: none. */
-static int shown_for(const char *host)
+/* Compiles the catalog's Listener. NULL: that failed. */
+static struct tls_server *compile_listener(struct tls_contexts *contexts)
 {
     struct tls_server *serve = NULL;
-    char name[64];
-    BIO *one, *two;
-    int shown = -1;
 
-    put_object(&catalog, GW "kind: Listener\nmetadata: {name: l}\n"
-                            "spec: {bind: ':8443', tls: {certificates: [c0, c1]}}\n");
-    tls_contexts_begin(&maker, &(struct secret_keys){0});
-    if (maker.hooks.serve(maker.hooks.owner, &catalog, catalog_any(&catalog, KIND_LISTENER),
-                          &serve, &err) != GW_OK)
-        return -1;
+    tls_contexts_begin(contexts, &(struct secret_keys){0});
+    return contexts->hooks.serve(contexts->hooks.owner, &catalog,
+                                 catalog_any(&catalog, KIND_LISTENER), &serve,
+                                 &err) == GW_OK
+               ? serve
+               : NULL;
+}
+
+/* Returns N if a handshake for the name proves the current cN, -1 if it fails, and -2 if it
+ * proves another certificate. */
+static int handshake(struct tls_server *serve, const char *host)
+{
     SSL_CTX *context = SSL_CTX_new(TLS_client_method());
     SSL *client = SSL_new(context), *server = tls_server_session(serve);
+    char name[64];
+    BIO *one, *two;
+
     snprintf(name, sizeof name, "%s", host);
     SSL_set_tlsext_host_name(client, name);
     SSL_set_connect_state(client);
@@ -110,13 +117,26 @@ static int shown_for(const char *host)
     SSL_set_bio(server, two, two);
     for (int i = 0; i < 20 && SSL_do_handshake(client) != 1; i++)
         SSL_do_handshake(server);
-    for (int i = 0; i < 2 && SSL_is_init_finished(client); i++)
-        if (X509_cmp(SSL_get0_peer_certificate(client), made[i]) == 0)
+    int shown = SSL_is_init_finished(client) ? -2 : -1;
+    for (int i = 0; i < 3 && shown == -2; i++)
+        if (made[i] != NULL && X509_cmp(SSL_get0_peer_certificate(client), made[i]) == 0)
             shown = i;
     SSL_free(client);
     SSL_free(server);
     SSL_CTX_free(context);
     ERR_clear_error();
+    return shown;
+}
+
+/* As handshake(), for a Listener with c0 and c1. */
+static int shown_for(const char *host)
+{
+    put_object(&catalog, GW "kind: Listener\nmetadata: {name: l}\n"
+                            "spec: {bind: ':8443', tls: {certificates: [c0, c1]}}\n");
+    struct tls_server *serve = compile_listener(&maker);
+    if (serve == NULL)
+        return -1;
+    const int shown = handshake(serve, host);
     maker.hooks.unserve(serve);
     return shown;
 }
@@ -178,13 +198,9 @@ static void an_internal_certificate_is_issued_for_its_lifetime(void **state)
 static uint64_t serve_listener(bool succeeds)
 {
     const uint64_t before = tls_credential_counts().created;
-    struct tls_server *serve = NULL;
+    struct tls_server *serve = compile_listener(&maker);
 
-    tls_contexts_begin(&maker, &(struct secret_keys){0});
-    assert_int_equal(maker.hooks.serve(maker.hooks.owner, &catalog,
-                                       catalog_any(&catalog, KIND_LISTENER), &serve,
-                                       &err) == GW_OK,
-                     succeeds);
+    assert_int_equal(serve != NULL, succeeds);
     maker.hooks.unserve(serve);
     return tls_credential_counts().created - before;
 }
@@ -209,6 +225,52 @@ static void a_change_reads_only_the_certificate_that_it_concerns(void **state)
     assert_int_equal(serve_listener(true), 1);
     assert_int_equal(shown_for("g.example"), 1);
     assert_int_equal(shown_for("d.example"), 0);
+}
+
+static void change_at_random(struct rng *rng, unsigned which)
+{
+    static const char *const names[] = {"a.example", "b.example", "*.example", "a.test"};
+    static const char *const listeners[] = {
+        LISTENER("[c0, c1, c2]"), LISTENER("[c2, c1, c0]"),
+        LISTENER("[c1, c2]"),     LISTENER("[c0]"),
+        LISTENER("[c2, c0]"),     LISTENER("[c1, c0, c2], unknownName: reject")};
+    const char *one = names[rng_below(rng, 4)], *two = names[rng_below(rng, 4)];
+    char hosts[64] = "";
+
+    if (rng_below(rng, 3) == 0)
+        snprintf(hosts, sizeof hosts, "hosts: ['%s']", one);
+    if (which < 3)
+        put_certificate(which, one, two, hosts);
+    else
+        put_object(&catalog, listeners[rng_below(rng, 6)]);
+}
+
+static void random_changes_give_the_certificates_of_a_full_compile(void **state)
+{
+    static const char *const hosts[] = {"a.example", "b.example", "c.example", "a.test"};
+    struct rng rng;
+
+    (void)state;
+    rng_init(&rng, 1);
+    for (unsigned which = 0; which < 4; which++)
+        change_at_random(&rng, which);
+    for (unsigned step = 0; step < 60; step++) {
+        struct tls_contexts fresh;
+        for (uint64_t count = rng_below(&rng, 2) + 1; count > 0; count--)
+            change_at_random(&rng, (unsigned)rng_below(&rng, 4));
+        tls_contexts_init(&fresh);
+        struct tls_server *full = compile_listener(&fresh);
+        struct tls_server *derived = compile_listener(&maker);
+        assert_true(full != NULL && derived != NULL);
+        for (size_t i = 0; i < 4; i++) {
+            const int expected = handshake(full, hosts[i]);
+            assert_int_not_equal(expected, -2);
+            assert_int_equal(handshake(derived, hosts[i]), expected);
+        }
+        maker.hooks.unserve(derived);
+        fresh.hooks.unserve(full);
+        tls_contexts_deinit(&fresh);
+    }
 }
 
 static void an_unusable_replacement_fails_the_listener_until_it_is_fixed(void **state)
@@ -504,6 +566,8 @@ int main(void)
                                         begin, end),
         cmocka_unit_test_setup_teardown(
             a_change_reads_only_the_certificate_that_it_concerns, begin, end),
+        cmocka_unit_test_setup_teardown(
+            random_changes_give_the_certificates_of_a_full_compile, begin, end),
         cmocka_unit_test_setup_teardown(
             an_unusable_replacement_fails_the_listener_until_it_is_fixed, begin, end),
         cmocka_unit_test_setup_teardown(services_with_equal_settings_share_a_context, begin,
