@@ -49,7 +49,7 @@ type cluster struct {
 	token  string
 
 	isPlanted bool            // from now on nodes start with the bug
-	processes sync.Mutex      // held by who ends and starts processes, or empties directories
+	processes sync.Mutex      // held while stopping or starting processes, or emptying directories
 	removed   map[string]bool // ids of members that were removed
 }
 

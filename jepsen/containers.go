@@ -39,7 +39,7 @@ func signalContainer(name string, number syscall.Signal) {
 	exec.Command("docker", "kill", "--signal", strconv.Itoa(int(number)), name).Run()
 }
 
-// own gives a file to whom gwd runs as.
+// own makes the user that runs gwd the owner of a file.
 func (c *cluster) own(path string) error {
 	if c.o.image == "" {
 		return nil

@@ -83,7 +83,7 @@ func (c *cluster) members() []member {
 
 const askAgain = 2 * time.Second
 
-// waitVoters: who stands by is asked to vote. A removal that was given up half way, or that took
+// waitVoters asks standby nodes to become voters. A removal that was given up half way, or that took
 // effect after its caller had gone, leaves a node that is to stand by for good.
 func (c *cluster) waitVoters(count int, limit time.Duration) error {
 	var list []member

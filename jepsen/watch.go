@@ -31,7 +31,7 @@ type watchEvent struct {
 }
 
 // segment of a watch, without a gap: from a revision (not told of) to another. The history that
-// a node keeps is bounded; who was away for longer than that begins another segment.
+// a node keeps is bounded; a watcher that was away for longer begins another segment.
 type segment struct {
 	Node   string       `json:"node"`
 	From   uint64       `json:"from"`

@@ -88,7 +88,7 @@ usage() { # PID: microseconds, ticks of user and system, resident KiB
     echo "$total $user $system $kib"
 }
 
-# --- who takes part: by name its program, mode, port and process ----------------------------------------------------
+# --- participants: program, mode, port and process, by name ---------------------------------------------------------
 declare -A program mode port root
 names=()
 needs_tls() { case $workload in W4 | W5 | W5r | W7 | W8t) return 0 ;; *) return 1 ;; esac; }
@@ -153,7 +153,7 @@ add() { # NAME PROGRAM MODE
     names+=("$1")
     program[$1]=$2 mode[$1]=$3 port[$1]=$((first_port + 10 * ${#names[@]}))
 }
-choose() { # whom, for the workload
+choose() { # selects the participants for the workload
     local peer io base=base
     names=()
     case $workload in W6) base=routes ;; W9) base=policy ;; policies) base=guard ;; observe) base=observe ;; W11) base=ha ;; esac

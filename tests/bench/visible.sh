@@ -84,7 +84,7 @@ far() ( # MS
     measure "$1-ms" "$lab_name"
 )
 
-printf '%-9s %8s %-7s %7s %13s %13s %12s %12s\n' way writes/s who probes 'visible p50' 'visible p99' 'served p50' 'served p99'
+printf '%-9s %8s %-7s %7s %13s %13s %12s %12s\n' way writes/s node probes 'visible p50' 'visible p99' 'served p50' 'served p99'
 if [ $# -eq 0 ]; then
     loopback
     set -- 40 100 150

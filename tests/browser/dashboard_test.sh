@@ -32,11 +32,11 @@ while :; do curl -s -m 1 -o /dev/null "http://127.0.0.1:${proxy[1]}/"; done &
 
 status() { curl -sk -o "$dir/out" -w '%{http_code}' "$@"; }
 is() { [ "$1" = "$2" ]; }
-check "who is unknown gets a form to log in" is "$(status "$at/ui/")" 401
-check "and nothing of the page's scripts" is "$(status "$at/ui/page.js")" 401
-check "nor of the API" is "$(status "$at/v1/doctor")" 401
-check "nor may he fill the memory" is "$(head -c 100000 /dev/zero | status --data-binary @- "$at/ui/login")" 413
-check "a code that is none opens nothing" is "$(status -d code=0000 "$at/ui/login")" 403
+check "an unauthenticated request for the dashboard gets 401" is "$(status "$at/ui/")" 401
+check "an unauthenticated request for a script gets 401" is "$(status "$at/ui/page.js")" 401
+check "an unauthenticated API request gets 401" is "$(status "$at/v1/doctor")" 401
+check "an oversized login body gets 413" is "$(head -c 100000 /dev/zero | status --data-binary @- "$at/ui/login")" 413
+check "an invalid login code gets 403" is "$(status -d code=0000 "$at/ui/login")" 403
 
 url=$(gw 1 dashboard -q)
 code=${url#*#}
@@ -46,10 +46,10 @@ check "with its cookie one may look" is "$(status -H "cookie: $cookie" "$at/v1/d
 check "and not write" is "$(status -H "cookie: $cookie" -X DELETE "$at/v1/resources/route/shop")" 403
 check "nor take what the page does not show" is "$(status -H "cookie: $cookie" "$at/v1/snapshot")" 403
 socket() { status --unix-socket "${data[1]}/admin.sock" "$@"; }
-check "a page of elsewhere may nothing, by nobody's rights" is \
+check "a cross-origin write over the admin socket gets 403" is \
     "$(socket -H 'origin: https://evil.example' -X DELETE http://localhost/v1/resources/route/shop)" 403
 status -H "cookie: $cookie" -X POST "$at/ui/logout" >/dev/null
-check "who logs out is out" is "$(status -H "cookie: $cookie" "$at/v1/doctor")" 401
+check "the session cookie gets 401 after logout" is "$(status -H "cookie: $cookie" "$at/v1/doctor")" 401
 
 browser_open || { not_ok "the browser starts"; tail -n 20 "$dir/chromedriver.log"; exit 1; }
 browse "$(gw 1 dashboard -q)"
@@ -57,7 +57,7 @@ check "the address logs in, and the page fills" wait_until 20 shows 'return docu
 check "no code stays in the address" shows 'return location.hash === "" && location.pathname === "/ui/"'
 check "traffic is told as it comes" wait_until 20 shows 'return parseFloat(document.querySelector("#routes td")?.innerText) > 0'
 route unasked /unasked | sed 's/service: hello/service: sick/' | apply 1 -q
-check "a route that nobody calls is there, too" wait_until 20 shows \
+check "the dashboard lists a route without traffic" wait_until 20 shows \
     'return [...document.querySelectorAll("#routes th")].some((name) => name.innerText === "unasked")'
 kill -9 "${upstream_pid[sick-1]}"
 check "an upstream that is cut off stands first" wait_until 40 shows \

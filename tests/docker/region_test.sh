@@ -41,11 +41,11 @@ for i in 1 2 3 4 5; do
     check "${name[$i]} has what was written" wait_until 20 serves "$i" /without-5
 done
 
-# A cut between two regions: the third still hears both, so no region is given up, and everybody serves.
+# A cut between two regions: the third still hears both, so no region is given up, and every node serves.
 wan() { docker exec "$(service wan)" gw-wan "$@"; }
 wan cut eu us
 expect 124 "a cut lets nothing through, and says nothing" connects 1 us/9002 0.5
-check "with eu and us cut from each other everybody serves" wait_until 10 all_serve /hello
+check "every node serves while eu and us are partitioned" wait_until 10 all_serve /hello
 wan heal
 check "all are in sync again" wait_until 30 in_sync 1 2 3 4 5
 

@@ -36,17 +36,17 @@ YAML
 }
 route "neighbours, listed" | gw 1 -q apply -f - --wait all || not_ok "the route asks both"
 from() { curl -s -o answer -w '%{http_code}' --max-time 5 --interface "$1" -H 'host: demo.example' "http://127.0.0.1:${proxy[1]}/hello"; }
-check "who is on no list gets an answer" wait_until 10 eval '[ "$(from 127.0.0.1)" = 200 ]'
-check "a prefix that is denied does not" [ "$(from 127.0.0.10)" = 403 ]
-check "nor does who is on the list" [ "$(from 127.0.0.3)" = 403 ]
-check "and is told so" is_true '.reason == "address_denied"' answer
+check "an address that is on no list gets 200" wait_until 10 eval '[ "$(from 127.0.0.1)" = 200 ]'
+check "an address in a denied prefix gets 403" [ "$(from 127.0.0.10)" = 403 ]
+check "an address on the deny list gets 403" [ "$(from 127.0.0.3)" = 403 ]
+check "the response has the reason address_denied" is_true '.reason == "address_denied"' answer
 counted() { curl -s "http://127.0.0.1:${health[1]}/metrics" | grep -q '^gw_http_errors_total{route="hello",reason="address_denied"} [1-9]'; }
-check "it is counted" wait_until 5 counted
+check "the denied request is counted" wait_until 5 counted
 foreseen() { gw 1 explain GET http://demo.example/hello "${@:2}" | grep -qx "result  *$1"; }
-check "explain foresees it" foreseen '403 address_denied by Policy/listed' --from 127.0.0.3
-check "and who passes" foreseen proxy --from 127.0.0.20
-check "and says what it was not told" foreseen "proxy, if Policy/neighbours allows the client's address (--from) and if Policy/listed .*"
-expect 8 "from nowhere it explains nothing" gw 1 explain GET http://demo.example/hello --from nowhere
+check "explain predicts 403 for a denied address" foreseen '403 address_denied by Policy/listed' --from 127.0.0.3
+check "explain predicts that an allowed address is proxied" foreseen proxy --from 127.0.0.20
+check "explain without --from names the policies that depend on the address" foreseen "proxy, if Policy/neighbours allows the client's address (--from) and if Policy/listed .*"
+expect 8 "explain rejects an invalid --from" gw 1 explain GET http://demo.example/hello --from nowhere
 gw 1 -q bans add 127.0.0.20 --reason story --for 1h
 check "it foresees a ban" wait_until 10 foreseen '403 banned' --from 127.0.0.20
 echo "198.51.100.300" >>listed.txt

@@ -11,7 +11,7 @@ upstream_start hello
 cluster_start 2 || exit 1
 basic | apply 1 >/dev/null || not_ok "the configuration is applied"
 "$GW_BIN/gwctl" context import "${data[1]}/admin.yaml" --name founder >/dev/null
-far=$(follower) # so that what it is asked has to go to the leader, with who asks
+far=$(follower) # so that requests are forwarded to the leader, with the client's identity
 
 ask() { # TOKEN METHOD PATH [curl options]: the status; head and body in $dir
     local token=$1 method=$2 path=$3
@@ -31,8 +31,8 @@ admin_json() { printf '{"apiVersion":"gw/v1","kind":"Admin","metadata":{"name":"
 # ---- roles ----
 expect 0 "a viewer is made" gw 1 admins create vera --role viewer
 viewer=$(cat out)
-check "his token is printed alone" [ "$(wc -w <out)" = 1 ]
-expect 5 "nobody is made twice" gw 1 admins create vera --role admin
+check "admins create prints only the token" [ "$(wc -w <out)" = 1 ]
+expect 5 "creating an Admin that exists is refused" gw 1 admins create vera --role admin
 operator=$(gw 1 -q admins create otto --role operator --ttl 1h)
 says_role() { gw 1 admins list | grep -Eq "^$1 +$2 "; }
 check "both are listed" eval 'says_role vera viewer && says_role otto operator'
@@ -40,27 +40,27 @@ check "without a token nothing is told" [ "$(curl -sk --max-time 5 -o body -w '%
 
 catch_up "$far"
 check "a viewer reads" gives 200 "$viewer" GET /v1/resources/route
-check "he asks why" gives 200 "$viewer" POST /v1/explain -d '{"method":"GET","url":"http://demo.example/hello"}'
-check "he writes nothing" gives 403 "$viewer" PUT /v1/resources/route/vera -d "$(route_json vera)"
-check "he takes no snapshot" gives 403 "$viewer" GET /v1/snapshot
+check "a viewer may call explain" gives 200 "$viewer" POST /v1/explain -d '{"method":"GET","url":"http://demo.example/hello"}'
+check "a viewer may not write" gives 403 "$viewer" PUT /v1/resources/route/vera -d "$(route_json vera)"
+check "a viewer may not take a snapshot" gives 403 "$viewer" GET /v1/snapshot
 check "an operator writes" gives 200 "$operator" PUT /v1/resources/route/otto -d "$(route_json otto)"
-check "what he did bears his name" [ "$(gw 1 get route otto -o json | jq -r .metadata.updatedBy)" = admin:otto ]
-check "he makes no Admin" gives 403 "$operator" PUT /v1/resources/admin/otto -d "$(admin_json otto)"
-check "not by an apply either" gives 403 "$operator" POST /v1/apply -d "{\"objects\":[$(admin_json otto)]}"
-check "and no join token" gives 403 "$operator" POST /v1/cluster/tokens -d '{}'
+check "updatedBy names the operator that made the change" [ "$(gw 1 get route otto -o json | jq -r .metadata.updatedBy)" = admin:otto ]
+check "an operator may not create an Admin" gives 403 "$operator" PUT /v1/resources/admin/otto -d "$(admin_json otto)"
+check "an operator may not create an Admin through apply" gives 403 "$operator" POST /v1/apply -d "{\"objects\":[$(admin_json otto)]}"
+check "an operator may not create a join token" gives 403 "$operator" POST /v1/cluster/tokens -d '{}'
 logs_to() { printf '{"apiVersion":"gw/v1","kind":"Cluster","metadata":{"name":"story"},"spec":{"telemetry":{"accessLog":{"to":"file","file":"%s","format":"%s"}}}}' "$dir/$1" "$2"; }
-check "he names no file for nodes to write" gives 403 "$operator" PUT /v1/resources/cluster/story -d "$(logs_to access json)"
+check "an operator may not set the access log file" gives 403 "$operator" PUT /v1/resources/cluster/story -d "$(logs_to access json)"
 logs_to access json | apply 1 >/dev/null
-check "but may leave the one that an admin named" gives 200 "$operator" PUT /v1/resources/cluster/story -d "$(logs_to access text)"
+check "an operator may keep the access log file that an admin set" gives 200 "$operator" PUT /v1/resources/cluster/story -d "$(logs_to access text)"
 check "an operator may not add a UNIX socket" gives 403 "$operator" PUT /v1/resources/service/otto \
     -d '{"apiVersion":"gw/v1","kind":"Service","metadata":{"name":"otto"},"spec":{"endpoints":[{"name":"e","address":"unix:'"$dir"'/app.sock"}]}}'
-check "he names none for them to send away" gives 403 "$operator" PUT /v1/resources/webhook/otto \
+check "an operator may not use a nodeFile in a webhook header" gives 403 "$operator" PUT /v1/resources/webhook/otto \
     -d '{"apiVersion":"gw/v1","kind":"Webhook","metadata":{"name":"otto"},"spec":{"url":"http://127.0.0.1:1/","headers":{"a":{"nodeFile":"'"$dir"'/token"}}}}'
 gw 1 patch admin otto -p '{"spec": {"kinds": ["Service"]}}' >/dev/null
 catch_up "$far"
-check "kinds say what he may write" gives 403 "$operator" DELETE /v1/resources/route/otto
+check "an operator may not write a kind outside its kinds list" gives 403 "$operator" DELETE /v1/resources/route/otto
 gw 1 patch admin otto -p '{"spec": {"kinds": null, "sources": ["192.0.2.0/24"]}}' >/dev/null
-wait_until 10 gives 403 "$operator" GET /v1/version && ok "sources say from where" || not_ok "sources say from where"
+wait_until 10 gives 403 "$operator" GET /v1/version && ok "an Admin gets 403 from an address outside its sources" || not_ok "an Admin gets 403 from an address outside its sources"
 
 # ---- what was let in once ----
 there=https://127.0.0.1:${admin[$far]}
@@ -96,10 +96,10 @@ for path in /v1/cluster/../cluster/tokens /v1//cluster/tokens /v1/cluster%2Ftoke
     '/v1/resources/../cluster/tokens' '/v1/explain/../cluster/tokens' '//v1/cluster/tokens' /v1/cluster/tokens%00; do
     case $(ask "$viewer" POST "$path" -d '{}') in 400 | 403 | 404 | 405) ;; *) tricks="${tricks:-} $path" ;; esac
 done
-check "no spelling of a path gets a viewer further" [ -z "${tricks:-}" ] || note "$tricks"
-check "nor a method in a header" gives 405 "$viewer" GET /v1/apply -H 'x-http-method-override: POST' -d '{}'
-check "nor in other letters" eval 'case $(ask "$viewer" delete /v1/resources/route/hello) in 400|405|501) ;; *) false ;; esac'
-check "nor who he says he is" gives 403 "$viewer" DELETE /v1/resources/route/hello -H 'x-consumer: root' -H 'x-forwarded-for: 127.0.0.1' -H 'gw-actor: socket'
+check "a viewer cannot gain rights with another spelling of a path" [ -z "${tricks:-}" ] || note "$tricks"
+check "a viewer cannot override the method with a header" gives 405 "$viewer" GET /v1/apply -H 'x-http-method-override: POST' -d '{}'
+check "a lower-case method is rejected" eval 'case $(ask "$viewer" delete /v1/resources/route/hello) in 400|405|501) ;; *) false ;; esac'
+check "a viewer cannot gain rights with identity headers" gives 403 "$viewer" DELETE /v1/resources/route/hello -H 'x-consumer: root' -H 'x-forwarded-for: 127.0.0.1' -H 'gw-actor: socket'
 check "the route is still there" says_hello
 for token in '' x "$viewer"x "$(printf %s "$viewer" | sha256sum | cut -d' ' -f1)" "$(head -c 3000 /dev/zero | tr '\0' a)" $'a\tactor=socket'; do
     [ "$(ask "$token" GET /v1/version)" = 401 ] || wrong="${wrong:-} $token"
@@ -111,17 +111,17 @@ learns_nothing() { # by one curl, which is faster than tries come back
     [ "$(curl "${how[@]}" --oauth2-bearer guess "$there/v1/explain?[1-30]" \
         --next "${how[@]}" --oauth2-bearer "$viewer" "$there/v1/explain" | tail -n 1)" = 413 ]
 }
-check "who guesses with large bodies soon cannot tell a good token" wait_until 20 learns_nothing
+check "after wrong tokens with large bodies, a valid token also gets 413" wait_until 20 learns_nothing
 guess() { # first by one curl, too
     curl -sk --max-time 5 -o /dev/null --oauth2-bearer guess "$there/v1/version?[1-21]" >/dev/null
     [ "$(ask guess GET /v1/version)" = 429 ]
 }
-check "who goes on guessing has to wait" wait_until 20 guess
-check "and is told how long" grep -qi '^retry-after: 1' head
-check "he is counted" [ "$(metric "$far" gw_admin_tokens_limited_total)" -ge 1 ]
+check "repeated wrong tokens get 429" wait_until 20 guess
+check "the 429 response has Retry-After" grep -qi '^retry-after: 1' head
+check "throttled token attempts are counted" [ "$(metric "$far" gw_admin_tokens_limited_total)" -ge 1 ]
 as_founder() { "$GW_BIN/gwctl" --context founder -e "https://127.0.0.1:${admin[$far]}" get routes >/dev/null; }
 check "a certificate still gets in" as_founder
-wait_until 20 gives 200 "$viewer" GET /v1/version && ok "and his neighbour, a moment later" || not_ok "and his neighbour, a moment later"
+wait_until 20 gives 200 "$viewer" GET /v1/version && ok "a valid token from the throttled address is accepted again" || not_ok "a valid token from the throttled address is accepted again"
 
 # ---- by gwctl, and the end of a token ----
 "$GW_BIN/gwctl" context use founder >/dev/null
@@ -149,17 +149,17 @@ check "so it stays that way" founder_refused
 expect 5 "the last Admin stays" gw 1 delete admin boss --yes
 says "and it is said how to go on" 'role admin' 'gwctl admins create'
 expect 5 "as an admin" gw 1 set admin boss role=viewer
-# Who was refused until now has used up what wrong tokens there may be.
-check "he may what the socket may" wait_until 40 gives 200 "$boss" GET /v1/snapshot
+# The requests refused above have used up the allowance for wrong tokens.
+check "an Admin with the role admin may take a snapshot" wait_until 40 gives 200 "$boss" GET /v1/snapshot
 check "a session ends with the token that began it" wait_until 15 cookie_gives 401
 
-# ---- who did what ----
+# ---- audit ----
 check "a join token is made" gives 201 "$boss" POST /v1/cluster/tokens -d '{}'
 tells() { gw 1 events -o json | is_true "any(.events[]; $1)"; }
-check "events say who changed what, and from where" tells '.type == "config-applied" and .object == "route/otto" and .by == "admin:otto" and .from == "127.0.0.1"'
-check "and who had what else done" tells '.type == "audit" and .by == "admin:boss" and .object == "POST /v1/cluster/tokens"'
-check "the log says who was refused" wait_until 10 grep -q 'refused to an administrator.*admin:vera' "${data[$far]}.log"
-check "also a snapshot" wait_until 10 grep -q 'refused to an administrator.*admin:vera.*/v1/snapshot' "${data[$far]}.log"
+check "a change event has the actor, the object and the source address" tells '.type == "config-applied" and .object == "route/otto" and .by == "admin:otto" and .from == "127.0.0.1"'
+check "an audit event has the actor and the request" tells '.type == "audit" and .by == "admin:boss" and .object == "POST /v1/cluster/tokens"'
+check "the log names the Admin of a refused request" wait_until 10 grep -q 'refused to an administrator.*admin:vera' "${data[$far]}.log"
+check "the log records a refused snapshot request" wait_until 10 grep -q 'refused to an administrator.*admin:vera.*/v1/snapshot' "${data[$far]}.log"
 hash_of() { printf %s "$1" | sha256sum | cut -d' ' -f1; }
 apply 1 -q <<YAML
 apiVersion: gw/v1
@@ -169,7 +169,7 @@ spec: {tokens: [{id: laptop, sha256: $(hash_of one)}, {id: robot, sha256: $(hash
 YAML
 catch_up "$far"
 wait_until 20 gives 403 two GET /v1/snapshot
-check "and by which of his tokens" wait_until 10 grep -q 'refused to an administrator.*admin:tom.*"token_id":"robot"' "${data[$far]}.log"
+check "the log names the token of a refused request" wait_until 10 grep -q 'refused to an administrator.*admin:tom.*"token_id":"robot"' "${data[$far]}.log"
 
 apply 1 >/dev/null <<'YAML'
 apiVersion: gw/v1

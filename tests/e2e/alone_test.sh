@@ -7,7 +7,7 @@ cluster_open
 upstream_start hello
 cluster_start 3 || exit 1
 basic | apply 1 >/dev/null && wait_until 5 all_serve /hello || not_ok "the configuration is served"
-consumer() { # NAME [MORE]: his key is his name
+consumer() { # NAME [MORE]: the API key is the consumer's name
     printf -- '---\napiVersion: gw/v1\nkind: Consumer\nmetadata: {name: %s}\n' "$1"
     echo "spec: {apiKeys: [{id: k1, sha256: $(printf %s "$1" | sha256sum | cut -d' ' -f1)}]${2:+, $2}}"
 }
@@ -27,8 +27,8 @@ load_start 2 alone
 is_without_leader() { gw 2 cluster status -o json 2>/dev/null | is_true '.health == "no-quorum" and .stale == true and .leader == null' >/dev/null; }
 check "it knows that it is alone" wait_until 10 is_without_leader
 expect 6 "a write exits 6" gw 2 apply -f <(route late /late)
-says "and says of whom there are too few, what goes on, and what next" 'no quorum: 1 of 3 voters' "revision $revision" '^next: |next: gwctl'
-expect 6 "as JSON too" gw 2 apply -f <(route late /late) -o json
+says "the error gives the number of voters, the served revision and the next step" 'no quorum: 1 of 3 voters' "revision $revision" '^next: |next: gwctl'
+expect 6 "a write with JSON output exits 6" gw 2 apply -f <(route late /late) -o json
 check "the problem is 503 no_quorum" is_true '.status == 503 and .code == "no_quorum"' "$dir/err"
 code=$(curl -s --max-time 5 --unix-socket "${data[2]}/admin.sock" -o "$dir/out" -w '%{http_code} %{content_type}' \
     -H 'content-type: application/json' -d '{"objects":[]}' http://gwd/v1/apply)

@@ -48,25 +48,25 @@ began=$(now_ms)
 check "on the word of two, a third node answers 429" wait_until 60 gets 429 3 127.0.0.16 /mild
 note "after $(($(now_ms) - began)) ms"
 check "and tells why and for how long" sh -c 'grep -qi "^gw-reason: rate_limited" head && grep -qi "^retry-after: 12" head'
-check "he may call routes that do not throttle" gets 200 3 127.0.0.16 /told
-check "and others that one" gets 200 3 127.0.0.20 /mild
-check "where the route says ban, he is out everywhere" wait_until 30 gets 403 3 127.0.0.15 /hello
-check "but not where he stays below minRate" gets 200 3 127.0.0.12 /lenient
+check "a throttled client is served on routes that do not throttle" gets 200 3 127.0.0.16 /told
+check "other clients are served on the throttling route" gets 200 3 127.0.0.20 /mild
+check "a route with the action ban bans the client from all routes" wait_until 30 gets 403 3 127.0.0.15 /hello
+check "a client below minRate is not banned" gets 200 3 127.0.0.12 /lenient
 gw 3 bans -o json >bans.json
-check "both stand in the list, with what two nodes saw" is_true '[.bans[] | [.action, .reason, (.evidence | length)]] ==
+check "the ban and the throttle are listed with evidence from two nodes" is_true '[.bans[] | [.action, .reason, (.evidence | length)]] ==
     [["ban", "anomaly on Route/harsh", 2], ["throttle", "anomaly on Route/mild", 2]]' bans.json
 check "the route's rate is an event" wait_until 30 events 'any(.object == "route/told" and .value == "rate")'
 check "so is the client's, once and with its evidence" wait_until 30 events \
     'map(select(.object == "route/told" and .value == "client-rate") | .message | test("^127.0.0.11/32: [0-9.]+ requests/s at .* is usual$")) == [true]'
-check "so is that he is throttled, or the other banned" eval 'has_event 3 ban throttled || has_event 3 ban banned'
+check "a throttle or a ban produces an event" eval 'has_event 3 ban throttled || has_event 3 ban banned'
 
 check "a throttle ends after its time" wait_until 30 gets 200 3 127.0.0.16 /mild
-check "without an action nobody is refused" gets 200 1 127.0.0.11 /told
-check "nor below minRate" gets 200 1 127.0.0.12 /lenient
-check "nor within the warm-up" gets 200 1 127.0.0.13 /young
-check "in which nothing is told either" events 'all(.object != "route/young")'
-check "nor on the word of one node" gets 200 2 127.0.0.14 /harsh
+check "a route without an action refuses no client" gets 200 1 127.0.0.11 /told
+check "a client below minRate is not refused" gets 200 1 127.0.0.12 /lenient
+check "no client is refused during the warm-up" gets 200 1 127.0.0.13 /young
+check "no event is produced during the warm-up" events 'all(.object != "route/young")'
+check "a client reported by only one node is not refused" gets 200 2 127.0.0.14 /harsh
 kill "${floods[@]}"
 expect 0 "an operator lifts the ban" gw 1 bans rm 127.0.0.15
-check "and he comes in" wait_until 10 gets 200 3 127.0.0.15 /harsh
+check "the client is served after the ban is lifted" wait_until 10 gets 200 3 127.0.0.15 /harsh
 tap_end

@@ -14,7 +14,7 @@ basic | apply 1 >/dev/null && wait_until 10 serves 1 /hello || not_ok "the confi
 url=http://127.0.0.1:${proxy[1]}
 
 hash() { printf %s "$1" | sha256sum | cut -d' ' -f1; }
-mobile() { # KEY…: his keys
+mobile() { # KEY…: the consumer's API keys
     printf 'apiVersion: gw/v1\nkind: Consumer\nmetadata: {name: mobile}\nspec:\n  groups: [partners]\n  apiKeys:\n'
     for key; do printf '  - {id: %s, sha256: %s}\n' "${key%%-*}" "$(hash "$key")"; done
 }
@@ -50,23 +50,23 @@ spec:
 $(guarded partners /partners 'policies: [partners]')
 YAML
 expect 0 "Consumers and their Policy are applied" gw 1 apply -f partners.yaml --wait all
-check "who says nothing is asked" gives 401 /partners
-check "and told why" grep -qi '^gw-reason: auth_missing' head
+check "a request without credentials gets 401" gives 401 /partners
+check "the response has the reason auth_missing" grep -qi '^gw-reason: auth_missing' head
 check "a wrong key is refused" gives 401 /partners -H 'x-api-key: k2-of-a-long-secret'
 check "the right one passes" gives 200 /partners -H 'x-api-key: k1-of-a-long-secret' -H 'x-consumer: root'
-check "the upstream is told who, by nobody but us" [ "$(seen x-consumer) $(seen x-consumer-groups)" = "mobile partners" ]
-check "and not by which key" [ -z "$(seen x-api-key)" ]
-check "in the query too" gives 200 '/partners?key=k1-of-a-long-secret&a=1'
-check "which it does not see" [ "$(jq -r .path body)" = '/partners?a=1' ]
-check "who is in another group may not" gives 403 /partners -H 'x-api-key: guest-of-all'
-check "a route that asks nobody believes nobody" gives 200 /hello -H 'x-consumer: root'
-check "whatever he says" [ -z "$(seen x-consumer)" ]
+check "the upstream gets the consumer headers of the gateway, not those of the client" [ "$(seen x-consumer) $(seen x-consumer-groups)" = "mobile partners" ]
+check "the API key header is not forwarded" [ -z "$(seen x-api-key)" ]
+check "an API key in the query is accepted" gives 200 '/partners?key=k1-of-a-long-secret&a=1'
+check "the API key is removed from the forwarded query" [ "$(jq -r .path body)" = '/partners?a=1' ]
+check "a consumer of another group gets 403" gives 403 /partners -H 'x-api-key: guest-of-all'
+check "a route without authentication serves a request with X-Consumer" gives 200 /hello -H 'x-consumer: root'
+check "a route without authentication removes X-Consumer" [ -z "$(seen x-consumer)" ]
 
 foreseen() { [ "$(gw 1 explain GET "http://demo.example$2" "${@:3}" -o json | jq -r .result)" = "$1" ]; } # RESULT PATH [options]
-check "explain foresees who is asked" foreseen '401 auth_missing by Policy/partners' /partners
-check "who is refused" foreseen '401 auth_invalid by Policy/partners' /partners -H 'x-api-key: wrong'
-check "who may not" foreseen '403 forbidden by Policy/partners' /partners -H 'x-api-key: guest-of-all'
-check "and who passes" foreseen proxy '/partners?key=k1-of-a-long-secret'
+check "explain predicts 401 for a missing key" foreseen '401 auth_missing by Policy/partners' /partners
+check "explain predicts 401 for a wrong key" foreseen '401 auth_invalid by Policy/partners' /partners -H 'x-api-key: wrong'
+check "explain predicts 403 for a consumer of another group" foreseen '403 forbidden by Policy/partners' /partners -H 'x-api-key: guest-of-all'
+check "explain predicts that a request with a valid key is proxied" foreseen proxy '/partners?key=k1-of-a-long-secret'
 guarded machines /machines 'authorize: {rules: [{certificates: [CN=robot.example]}]}' | apply 1 -q --wait all
 expect 0 "of a certificate it knows nothing" gw 1 explain GET http://demo.example/machines
 says "and says so" "allows it with the client's certificate"
@@ -74,29 +74,29 @@ expect 0 "it sends a call, if asked to" gw 1 explain GET "$url/partners" -H 'hos
 says "and tells both" '^result +401 auth_missing' '^sent +401 auth_missing in [0-9]+ ms, request eu-1-'
 expect 0 "with its query" gw 1 explain GET "$url/partners?key=k1-of-a-long-secret" -H 'host: demo.example' --send -o json
 check "which lets it pass" is_true '.result == "proxy" and .sent.status == 200 and .sent.reason == null' out
-expect 6 "not where nobody listens" gw 1 explain GET "http://127.0.0.1:$(ports 1)/" --send
-expect 7 "nor to whom the machine does not believe" gw 1 explain GET "https://localhost:${admin[1]}/v1/version" --send
-SSL_CERT_FILE=${data[1]}/ca.pem expect 0 "else by TLS too" gw 1 explain GET "https://localhost:${admin[1]}/v1/version" --send
-says "as a stranger" '^sent +401 '
+expect 6 "explain --send exits 6 for a closed port" gw 1 explain GET "http://127.0.0.1:$(ports 1)/" --send
+expect 7 "explain --send exits 7 for an untrusted server certificate" gw 1 explain GET "https://localhost:${admin[1]}/v1/version" --send
+SSL_CERT_FILE=${data[1]}/ca.pem expect 0 "explain --send works over TLS with a trusted CA" gw 1 explain GET "https://localhost:${admin[1]}/v1/version" --send
+says "explain --send presents no admin credentials" '^sent +401 '
 
 mobile k1-of-a-long-secret k2-of-a-long-secret >both.yaml
 mobile k2-of-a-long-secret >second.yaml
-expect 0 "he gets a second key" gw 1 apply -f both.yaml --wait all
-check "which is good" gives 200 /partners -H 'x-api-key: k2-of-a-long-secret'
-check "as is the first" gives 200 /partners -H 'x-api-key: k1-of-a-long-secret'
-expect 0 "until it is taken away" gw 1 apply -f second.yaml --wait all
-check "it is good no more" gives 401 /partners -H 'x-api-key: k1-of-a-long-secret'
+expect 0 "a second key is added to the consumer" gw 1 apply -f both.yaml --wait all
+check "the second key is accepted" gives 200 /partners -H 'x-api-key: k2-of-a-long-secret'
+check "the first key is still accepted" gives 200 /partners -H 'x-api-key: k1-of-a-long-secret'
+expect 0 "the first key is removed" gw 1 apply -f second.yaml --wait all
+check "the removed key gets 401" gives 401 /partners -H 'x-api-key: k1-of-a-long-secret'
 check "the second stays" gives 200 /partners -H 'x-api-key: k2-of-a-long-secret'
-expect 0 "he has both again" gw 1 apply -f both.yaml --wait all
+expect 0 "both keys are applied again" gw 1 apply -f both.yaml --wait all
 revoke_first() { gw 1 -q consumers revoke-key mobile k1 && wait_until 10 gives 401 /partners -H 'x-api-key: k1-of-a-long-secret'; }
 check "a key is revoked by its id" revoke_first
 check "and no other with it" gives 200 /partners -H 'x-api-key: k2-of-a-long-secret'
 
 guarded dry /dry 'authorize: {mode: dry-run, rules: [{methods: [POST]}]}' >dry.yaml
 expect 0 "a rule is tried out" gw 1 apply -f dry.yaml --wait all
-check "it refuses nobody" gives 200 /dry
-check "as explain knows" foreseen proxy /dry
-check "but is counted" [ "$(metric 1 'gw_auth_failures_total{policy="Route/dry",result="would_forbid"}')" = 1 ]
+check "a rule in dry-run mode does not refuse the request" gives 200 /dry
+check "explain predicts that the dry-run rule lets the request pass" foreseen proxy /dry
+check "a request that the dry-run rule would forbid is counted" [ "$(metric 1 'gw_auth_failures_total{policy="Route/dry",result="would_forbid"}')" = 1 ]
 
 # Name and password, also by HTTP/2, where the body comes while they are checked.
 h2=$(ports 1)
@@ -128,7 +128,7 @@ url=http://127.0.0.1:${proxy[1]}
 expect 0 "a Consumer is made" gw 1 consumers create nina
 first=$(cat out)
 gw 1 patch consumer nina -p '{"spec": {"groups": ["partners"]}}' >/dev/null
-check "his key is good" wait_until 20 gives 200 /partners -H "x-api-key: $first"
+check "the key of the new consumer is accepted" wait_until 20 gives 200 /partners -H "x-api-key: $first"
 printf 'apiVersion: gw/v1\nkind: Consumer\nmetadata: {name: nina}\nspec: {groups: [partners, more]}\n' >nina.yaml
 expect 0 "a file without keys is applied" gw 1 apply -f nina.yaml --wait all
 check "which stay" gives 200 /partners -H "x-api-key: $first"
@@ -143,21 +143,21 @@ is_out() { gives 401 /partners -H "x-api-key: $1"; }
 check "at once" wait_until 20 is_out "$first"
 expect 4 "which is done once" gw 1 consumers revoke-key nina "$id"
 with_both=$(gw 1 history -o json | jq -r '.items[1].revision')
-expect 0 "a rollback" gw 1 rollback --to "$with_both" --wait all
-check "brings no key back" is_out "$first"
-expect 0 "he is disabled" gw 1 consumers disable nina
-check "and nobody any more" wait_until 20 is_out "$second"
-expect 0 "and enabled" gw 1 consumers enable nina
-check "and himself again" wait_until 20 gives 200 /partners -H "x-api-key: $second"
+expect 0 "a rollback to before the revocation succeeds" gw 1 rollback --to "$with_both" --wait all
+check "a rollback does not restore a revoked key" is_out "$first"
+expect 0 "the consumer is disabled" gw 1 consumers disable nina
+check "a disabled consumer gets 401" wait_until 20 is_out "$second"
+expect 0 "the consumer is enabled" gw 1 consumers enable nina
+check "a re-enabled consumer gets 200" wait_until 20 gives 200 /partners -H "x-api-key: $second"
 sed 's/more\]/more], apiKeys: []/' nina.yaml >none.yaml
-expect 0 "a list of none rules" gw 1 apply -f none.yaml --wait all
-check "over his keys" is_out "$second"
-gw 1 -q delete consumer nina || not_ok "he is deleted"
-expect 0 "a rollback to when he had both" gw 1 rollback --to "$with_both" --wait all
-check "brings him back disabled, without a key" eval 'gw 1 get consumer nina -o json | is_true ".spec | .disabled and (.apiKeys | length == 0)"'
-check "which nobody has kept" bash -c "! grep -rqaF -e '$first' -e '$second' '${data[1]}' '${data[1]}.log'"
+expect 0 "an empty apiKeys list is applied" gw 1 apply -f none.yaml --wait all
+check "an empty apiKeys list removes the keys of the consumer" is_out "$second"
+gw 1 -q delete consumer nina || not_ok "the consumer is deleted"
+expect 0 "a rollback to a revision with both keys succeeds" gw 1 rollback --to "$with_both" --wait all
+check "a rollback restores a deleted consumer disabled and without keys" eval 'gw 1 get consumer nina -o json | is_true ".spec | .disabled and (.apiKeys | length == 0)"'
+check "the generated keys are in neither the data directory nor the log" bash -c "! grep -rqaF -e '$first' -e '$second' '${data[1]}' '${data[1]}.log'"
 
-check "the log says who called" wait_until 10 grep -q '"consumer":"mobile"' "${data[1]}.log"
-check "and what a dry run would have done" wait_until 10 grep -q '"reason_detail":"Route/dry would forbid it"' "${data[1]}.log"
+check "the access log names the consumer" wait_until 10 grep -q '"consumer":"mobile"' "${data[1]}.log"
+check "the access log shows what a dry-run rule would have done" wait_until 10 grep -q '"reason_detail":"Route/dry would forbid it"' "${data[1]}.log"
 check "no key is in the log or the data" [ -z "$(grep -rl 'of-a-long-secret' "${data[1]}" "${data[1]}.log")" ]
 tap_end

@@ -62,8 +62,8 @@ check "errors are a problem object on stderr" is_true '.code == "invalid" and (.
     all(.errors[]; has("file") and has("line") and has("column") and has("path") and has("code") and has("hint"))' err
 # What only the cluster can know comes back from it with the place in the file.
 route lost /lost | sed 's/service: hello/service: helo/' >lost.yaml
-expect 8 "a reference that nobody defines" gw 1 apply -f lost.yaml
-says "has its place and a suggestion" "^lost\.yaml:4:[0-9]+: error: .*'helo'.*\(did you mean 'hello'\?\)"
+expect 8 "a reference to an undefined Service is rejected" gw 1 apply -f lost.yaml
+says "the reference error has a position and a suggestion" "^lost\.yaml:4:[0-9]+: error: .*'helo'.*\(did you mean 'hello'\?\)"
 
 printf 'apiVersion: gw/v1\nkind: Route\n  metadata: [\n' >syntax.yaml
 expect 8 "what is no YAML" gw 1 apply -f syntax.yaml

@@ -56,7 +56,7 @@ check "nothing is without effect" test "$(grep -c 'no effect' apply.log)" = 0
 check "the configuration is served" wait_until 5 serves 1 /
 url=http://127.0.0.1:${proxy[1]}
 
-who() { curl -s --max-time 5 "$@" "$url/who" | jq -r .name; } # [curl options]: who answered
+who() { curl -s --max-time 5 "$@" "$url/who" | jq -r .name; } # [curl options]: the responding upstream's name
 same() {
     check "$1" test "$2" = "$3"
     [ "$2" = "$3" ] || note "wanted '$2', got '$3'"
@@ -86,7 +86,7 @@ same "an answer comes compressed" c \
 weight=0
 configure ""
 went_to() { [ "$(who)" = "$1" ]; }
-check "with nobody left the fallback serves" wait_until 5 went_to c
+check "the fallback serves when no endpoint is available" wait_until 5 went_to c
 weight=1
 configure "  maintenance: {enabled: true, retryAfter: 5m}"
 closed() { [ "$(curl -s -o /dev/null -D head -w '%{http_code}' "$url/")" = 503 ] && grep -qi '^gw-reason: maintenance' head; }

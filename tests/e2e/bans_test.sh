@@ -31,7 +31,7 @@ spec:
 ---
 $(route partners /partners | sed 's|service: hello}|service: hello, policies: [partners]}|')
 YAML
-expect 0 "a Policy bans who guesses keys" gw 1 apply -f guarded.yaml --wait all
+expect 0 "a Policy that bans clients for wrong keys is applied" gw 1 apply -f guarded.yaml --wait all
 
 from() { # I ADDRESS PATH [curl options]: status
     local url=http://127.0.0.1:${proxy[$1]}$3 client=$2
@@ -44,10 +44,10 @@ is_banned() { gw "$1" bans -o json | is_true --arg who "$2" --arg by "$3" 'any(.
 
 check "a guess is refused for what it is" gets 401 1 127.0.0.5 /partners -H 'x-api-key: guess'
 guess 1 127.0.0.5
-check "after five the node keeps him out" wait_until 10 gets 403 1 127.0.0.5
-check "and tells why" is_true '.reason == "banned"' body
-check "in its list, too" is_banned 1 127.0.0.5/32 node
-check "the others do not, on the word of one" gets 200 3 127.0.0.5
+check "the node bans a client after five wrong keys" wait_until 10 gets 403 1 127.0.0.5
+check "the response has the reason banned" is_true '.reason == "banned"' body
+check "the node lists its local ban" is_banned 1 127.0.0.5/32 node
+check "other nodes do not ban a client reported by only one node" gets 200 3 127.0.0.5
 guess 2 127.0.0.5
 check "two make it the cluster's" wait_until 10 gets 403 3 127.0.0.5
 check "with what they saw" eval 'gw 3 bans -o json | is_true "any(.bans[]; .by == \"cluster\" and (.evidence | length) == 2)"'
@@ -58,18 +58,18 @@ check "it is told as an event" has_event 1 ban banned
 
 for i in 1 2; do guess "$i" 127.0.0.9; done
 guess 1 127.0.0.19
-check "who guessed later is out" wait_until 10 gets 403 1 127.0.0.19
-check "who is in neverBan may guess on" gets 401 1 127.0.0.9 /partners -H 'x-api-key: guess'
-expect 5 "nor may an operator ban him" gw 2 bans add 127.0.0.8/30 --for 1h --reason "by mistake"
-says "and is told why" neverBan
-expect 0 "somebody else he may" gw 2 bans add 127.0.0.7 --for 1h --reason "ticket 12"
-check "everywhere" wait_until 10 gets 403 1 127.0.0.7
+check "a client that sent wrong keys later is banned" wait_until 10 gets 403 1 127.0.0.19
+check "a client in neverBan is not banned for wrong keys" gets 401 1 127.0.0.9 /partners -H 'x-api-key: guess'
+expect 5 "an operator may not ban a range that overlaps neverBan" gw 2 bans add 127.0.0.8/30 --for 1h --reason "by mistake"
+says "the error names neverBan" neverBan
+expect 0 "an operator bans an address outside neverBan" gw 2 bans add 127.0.0.7 --for 1h --reason "ticket 12"
+check "the ban by the operator applies on another node" wait_until 10 gets 403 1 127.0.0.7
 
 node_kill 3
 node_start 3
 check "bans outlive a restart" wait_until 20 gets 403 3 127.0.0.7
-expect 0 "he lifts a ban" gw 3 bans rm 127.0.0.5
-check "and it is over, at who kept him out alone, too" wait_until 10 eval 'gets 200 1 127.0.0.5 && gets 200 2 127.0.0.5 && gets 200 3 127.0.0.5'
+expect 0 "an operator lifts a ban" gw 3 bans rm 127.0.0.5
+check "a lifted ban ends on every node, including the one with a local ban" wait_until 10 eval 'gets 200 1 127.0.0.5 && gets 200 2 127.0.0.5 && gets 200 3 127.0.0.5'
 expect 4 "what is not there cannot be lifted" gw 1 bans rm 127.0.0.5
 expect 0 "a ban ends by itself" gw 1 bans add 127.0.0.8 --for 1s --reason "short"
 catch_up 2
@@ -89,7 +89,7 @@ behind 418 1 192.0.2.1 /seldom
 for n in 1 2; do behind 418 1 "2001:db8:1:$n::1" /brief; done
 check "a network is one client" wait_until 10 behind 403 1 2001:db8:1:3::1 /hello
 check "and the next another" behind 200 1 2001:db8:2::1 /hello
-check "a node keeps him out as long as it is told" wait_until 15 behind 200 1 2001:db8:1:3::1 /hello
+check "a local ban ends after the time in ban.local" wait_until 15 behind 200 1 2001:db8:1:3::1 /hello
 behind 418 1 192.0.2.1 /seldom
 for i in 1 1 2 2; do behind 418 "$i" 192.0.2.2 /wide; done
 check "the cluster bans" wait_until 10 behind 403 3 192.0.2.2 /hello

@@ -66,7 +66,7 @@ check "it dies, and every node refuses at once" wait_until 20 all_refuse
 check "since they have agreed" wait_until 5 all_are open
 before="$(tried 1) $(tried 2) $(tried 3)"
 all_refuse
-check "nobody calls it any more" [ "$(tried 1) $(tried 2) $(tried 3)" = "$before" ]
+check "no node sends requests to the upstream while the breaker is open" [ "$(tried 1) $(tried 2) $(tried 3)" = "$before" ]
 check "a refusal says when to come back" grep -qiE '^retry-after: [0-9]+' <(fetch 2 / -o /dev/null -D -)
 for i in 1 2 3; do grep -a '"upstream gets no requests"' "${data[$i]}.log" | sed 's/^/# /'; done
 

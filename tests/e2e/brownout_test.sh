@@ -73,7 +73,7 @@ ask calm /worn 24 20000 3600
 ask calm-well /well 4 20000 600
 wait "${loads[calm-pay]}" "${loads[calm]}" "${loads[calm-well]}"
 note "calm: critical p99 $(get calm-pay p99Ms) ms, others $(get calm p99Ms) ms, the neighbour $(get calm-well p99Ms) ms"
-check "nobody is refused while all is calm" [ "$(get calm failures)$(get calm-pay failures)" = 00 ]
+check "no request is refused under normal load" [ "$(get calm failures)$(get calm-pay failures)" = 00 ]
 
 # Half of it is gone, and twice as many come.
 kill -USR1 "${upstream_pid[worn]}"
@@ -98,7 +98,7 @@ note "critical: $(get pay failures) of $(get pay requests) failed, first: $(get 
 awk -v p99="$(get pay p99Us)" -v calm="$(get calm-pay p99Us)" 'BEGIN { printf "# critical: p99 %.1f ms, %.2f of calm\n", p99 / 1000, p99 / (calm + !calm) }'
 note "the neighbour's p99: $(get near p99Ms) ms; calm $(get calm-well p99Ms) ms"
 check "nine tenths of what it can do are done, and more" [ "$goodput" -ge 720 ]
-check "of a thousand who matter at most one is not served" \
+check "at most one critical request in a thousand fails" \
     [ $((($(get onset-pay failures) + $(get pay failures)) * 1000)) -le $(($(get onset-pay requests) + $(get pay requests))) ]
 check "the neighbour notices nothing" [ "$(get near failures)" = 0 ]
 

@@ -36,16 +36,16 @@ says "which takes its time" '^us-1 draining$'
 check "it is not ready" readyz_is 2 503
 check "the one that was asked is" readyz_is 1 200
 expect 3 "and knows" gw 1 ready us-1
-check "it serves who comes" serves 2 /hello
-check "and keeps no connection" closes 2
+check "a draining node still serves requests" serves 2 /hello
+check "a draining node closes the connection after a response" closes 2
 if command -v nghttp >/dev/null; then
-    expect 0 "nor one of HTTP/2" nghttp -nv -m 300 -H ':authority: demo.example' "http://127.0.0.1:${proxy[2]}/hello"
+    expect 0 "a draining node does not keep an HTTP/2 connection" nghttp -nv -m 300 -H ':authority: demo.example' "http://127.0.0.1:${proxy[2]}/hello"
     says "which is told to go" 'recv GOAWAY'
 else
-    skip "nor one of HTTP/2" "nghttp is not installed"
+    skip "a draining node does not keep an HTTP/2 connection" "nghttp is not installed"
 fi
-check "an event says who did it" wait_until 10 audited "POST /v1/drain?node=us-1"
-check "the doctor reminds of it" wait_until 10 finds 'next: gwctl undrain us-1'
+check "a drain produces an audit event" wait_until 10 audited "POST /v1/drain?node=us-1"
+check "doctor reports the drained node" wait_until 10 finds 'next: gwctl undrain us-1'
 node_kill 2
 node_start 2
 check "after a restart it serves" wait_until 30 serves 2 /hello
@@ -150,12 +150,12 @@ fi
 node_kill 2
 check "one is lost" wait_until 20 finds 'no quorum'
 wait_until 20 not has_leader
-expect 6 "who is gone is not drained" gw 1 drain us-1 --timeout 5s
-check "nor anybody in its place" readyz_is 1 200
-expect 0 "who is left is" gw 1 drain
-says "and says that it is alone" '^stale: revision ' '^eu-1 draining$'
+expect 6 "draining an unreachable node exits 6" gw 1 drain us-1 --timeout 5s
+check "the node that got the drain request stays ready" readyz_is 1 200
+expect 0 "the remaining node can be drained without a quorum" gw 1 drain
+says "the drain output is marked as stale" '^stale: revision ' '^eu-1 draining$'
 expect 6 "a level is set where it can be" gw 1 log level peers=debug --node all --timeout 5s
-says "and who is missing named" '^eu-1 +peers +debug' "node 'us-1' does not respond"
+says "log level names the node that does not respond" '^eu-1 +peers +debug' "node 'us-1' does not respond"
 expect 0 "a bundle is made" gw 1 debug bundle --out bundle.json
 check "with all its parts" is_true '(del(.at, .metrics) | all(.[], .resources[]; type == "object" and .code == null)) and
     .status.health == "no-quorum" and (.metrics | contains("gw_raft_term")) and .resources.webhook.items[0].spec.secret.sealed == "(hidden)"' bundle.json

@@ -104,9 +104,9 @@ check "and not believed by another authority" [ "$(code /doubted)" = 502 ]
 
 until_of() { date -d "$(openssl x509 -in "$dir/$1.pem" -noout -enddate | cut -d= -f2)" +%s; }
 expires() { [ "$(metric 1 "gw_tls_certificate_expiry_timestamp_seconds{certificate=\"$1\"}")" = "${2:+$(until_of "$2")}" ]; }
-check "a metric tells when it runs out" expires a a
-check "also that of the node's own files" expires b b
-check "but nothing of one that nobody uses" expires c
+check "a metric gives the expiry time of a certificate" expires a a
+check "the expiry metric covers a certificate from node files" expires b b
+check "an unused certificate has no expiry metric" expires c
 
 # One that cannot be used takes no other with it.
 free=$(ports 1)
@@ -165,7 +165,7 @@ check "a changed file of the node is taken up" wait_until 15 shows b.example.com
 
 # A staple from a file of the node's, again on change.
 stapled=$(ports 1)
-cat "$dir/issuer.pem" >>"$dir/c.pem" # whom the response is checked by
+cat "$dir/issuer.pem" >>"$dir/c.pem" # the issuer verifies the OCSP response
 cat >"$dir/stapled.yaml" <<EOC
 apiVersion: gw/v1
 kind: Certificate

@@ -49,7 +49,7 @@ load_stop a >"$dir/load-a"
 load_stop b >"$dir/load-b"
 sed 's/^/# /' "$dir/load-a" "$dir/load-b"
 check "no request failed" is_true -s '[.[] | .failures == 0 and .requests > 100] | all' "$dir/load-a" "$dir/load-b"
-check "nobody elected" [ "$term_before" = "$(terms)" ]
+check "the CA rotation causes no election" [ "$term_before" = "$(terms)" ]
 check "the administrator's context goes on" admin --context own cluster status
 admin context import "$dir/other.yaml" --name stale >/dev/null
 expect 7 "credentials of the old authority do not" admin --context stale cluster status --timeout 3s
@@ -87,7 +87,7 @@ check "the rotation stands where it stood" [ "$(authorities "$s")" = '["signing"
 gw "$s" cluster remove "${name[$d]}" --force --yes >/dev/null
 done_with() { [ "$(authorities "$1")" = '["signing"]' ] && [ "$(authority "$1")" = "$2" ]; }
 check "without it the rotation goes on by itself to its end" wait_until 30 done_with "$s" "$coming"
-check "everybody has a certificate of the new one" wait_until 10 current "$s" 3
+check "every node has a certificate from the new CA" wait_until 10 current "$s" 3
 check "the cluster is healthy" wait_until 15 healthy "$s"
 
 # Two restarts later it is as it is.

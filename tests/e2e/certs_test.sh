@@ -60,7 +60,7 @@ load_stop a >"$dir/load-a"
 load_stop b >"$dir/load-b"
 check "no request failed" is_true -s '[.[] | .failures == 0 and .requests > 100] | all' "$dir/load-a" "$dir/load-b"
 cat "$dir/load-a" "$dir/load-b" | sed 's/^/# /'
-check "nobody elected" [ "$term_before/$elections_before" = "$(term)/$(elections)" ]
+check "certificate rotation causes no election" [ "$term_before/$elections_before" = "$(term)/$(elections)" ]
 check "the administrator's credentials are good still" env XDG_CONFIG_HOME="$dir/config" HOME="$dir" \
     "$GW_BIN/gwctl" context import "${data[1]}/admin.yaml" --name story
 check "over the new certificate" env XDG_CONFIG_HOME="$dir/config" HOME="$dir" "$GW_BIN/gwctl" --context story cluster status
@@ -98,7 +98,7 @@ wait_until 20 healthy "$u"
 node_join 4 && node_start 4
 nodes=4
 check "a node that joins is listed" wait_until 15 known "$u" 4
-check "who has his names keeps his certificate" [ "$(on_disk "$other")" = "$old" ]
+check "a node keeps a certificate that already has its names" [ "$(on_disk "$other")" = "$old" ]
 
 # Cut off between the certificate and its key.
 node_stop 4

@@ -42,12 +42,12 @@ all_are_served() { # I
     for n in $(seq 30); do serves "$1" /hello || return 1; done
 }
 for i in 1 2; do
-    wait_until 20 serves $i /hello # behind those who were in the queue
+    wait_until 20 serves $i /hello # waits behind the connections in the accept queue
     check "node $i serves new clients among them" all_are_served $i
     check "and takes a write" gw $i -q patch route hello -p "{\"metadata\": {\"labels\": {\"by\": \"n$i\"}}}" --timeout 20s
 done
 is_blamed() { grep -h 'endpoint is down\|upstream gets no requests' "${data[1]}.log" "${data[2]}.log"; }
-check "nobody blames the upstream" eval '! is_blamed'
+check "no node marks the upstream as down" eval '! is_blamed'
 kill -KILL "${slow[@]}"
 wait "${slow[@]}" 2>/dev/null
 tap_end

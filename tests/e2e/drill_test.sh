@@ -138,12 +138,12 @@ seen_by_clients() {
     check "$kind: everything is taken back" none_armed "$runner"
     check "$kind: all are well again" wait_until 20 all_well
     outside=$(missing_writes)
-    note "$kind: $outside of $(wc -l <"$dir/written") writes of somebody else are missing; the nodes counted $probes probes"
+    note "$kind: $outside of $(wc -l <"$dir/written") writes of an independent client are missing; the nodes counted $probes probes"
     check "$kind: as many writes are missing as a writer finds" [ -s "$dir/written" -a "$outside" = "$(reported rpo)" ]
     check "$kind: its probes are those that the nodes counted, at least until its end" is_true --argjson most "$probes" \
         --argjson least "$(probes_between $((begun + 1000)) $((begun + $(jq .lastedMs "$dir/out"))))" '.report.probes | . >= $least and . <= $most' "$dir/out"
     outside=$(decided_between "$begun")
-    note "$kind: decided after $(reported agreementMs) ms by the report, within $outside ms by who looked"
+    note "$kind: decided after $(reported agreementMs) ms by the report, within $outside ms by external polling"
     check "$kind: decided when it was seen to be" is_true --argjson seen "$outside" --argjson slack "$slack" '.report.agreementMs as $ms |
         if $ms == null then $seen[1] == null or $seen[1] > .lastedMs - $slack
         else $seen[1] != null and $ms >= $seen[0] - $slack and $ms <= $seen[1] + $slack end' "$dir/out"
@@ -177,14 +177,14 @@ check "and so is one of some" [ "$({ echo 500 1 0 1 3000; seq 0 100 30000 | sed 
 lead=$(leader)
 runner=$(follower)
 expect 8 "no drill of another kind" gw 1 drill run flood
-expect 0 "where a region goes and none is named" gw 1 drill run evacuate --dry-run
-says "it is a smallest one, and not that of who asks" 'would affect ap '
-expect 4 "one that is named must be there" gw 1 drill run evacuate --region mars
-expect 5 "who is cut off does not run it" gw "$lead" drill run partition --region "${region[$lead]}" --for 5s
+expect 0 "an evacuation drill without --region picks a region" gw 1 drill run evacuate --dry-run
+says "the drill picks a smallest region other than that of the requesting node" 'would affect ap '
+expect 4 "a drill for an unknown region exits 4" gw 1 drill run evacuate --region mars
+expect 5 "a node refuses to run a drill that partitions its own region" gw "$lead" drill run partition --region "${region[$lead]}" --for 5s
 expect 0 "a trial run says whether it is safe" gw "$runner" drill run kill-leader --dry-run
-says "and whom it would concern" "would affect ${name[$lead]} "
-expect 0 "nothing came of any" gw 1 drill list -o name
-check "so none is listed" [ ! -s "$dir/out" ]
+says "the dry run names the affected node" "would affect ${name[$lead]} "
+expect 0 "drills are listed after the refusals and dry runs" gw 1 drill list -o name
+check "refusals and dry runs record no drill" [ ! -s "$dir/out" ]
 
 apply 1 >/dev/null <<YAML
 apiVersion: gw/v1
@@ -245,7 +245,7 @@ says "with the reason" '^end  *aborted' '^result  *missed: it ended before its t
 operator=$!
 check "a region is away again" wait_until 5 eval '[ "$(region_state 1 ap)" = evacuated ]'
 kill -9 "$operator"
-check "whoever waited is gone, and it is back" wait_until 10 eval '[ "$(region_state 1 ap)" = active ]'
+check "the region is restored when the waiting gwctl is killed" wait_until 10 eval '[ "$(region_state 1 ap)" = active ]'
 expect 0 "all are listed" gw 2 drill list
 says "with why they ended" '^kill-leader-.* done  *over .* met' '^evacuate-.* operator-lost'
 expect 0 "and told as events" gw 2 events --since 1h

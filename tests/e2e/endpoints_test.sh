@@ -32,8 +32,8 @@ expect 0 "the change is undone elsewhere" gw "$good" delete route once
 expect 6 "a dead one behind it is said to be dead" "$GW_BIN/gwctl" -e "unix:${data[$silent]}/admin.sock,unix:$dir/none.sock" --timeout 1s cluster leader
 expect 9 "a silent one alone has all the time, and no more" "$GW_BIN/gwctl" -e "unix:${data[$silent]}/admin.sock" --timeout 1s cluster leader
 says "says so" 'within|time'
-expect 9 "a write to silent ones alone: who knows" "$GW_BIN/gwctl" -e "unix:${data[$silent]}/admin.sock,unix:${data[$silent]}/admin.sock" --timeout 2s apply -f <(route never /never)
-says "says by which id to ask again" 'request id [0-9a-f]+'
+expect 9 "a write to unresponsive endpoints exits 9: the outcome is unknown" "$GW_BIN/gwctl" -e "unix:${data[$silent]}/admin.sock,unix:${data[$silent]}/admin.sock" --timeout 2s apply -f <(route never /never)
+says "the error gives the request id for a retry" 'request id [0-9a-f]+'
 
 # It wakes up and reads what it was asked: what was done elsewhere is not done again.
 node_resume "$silent"

@@ -68,7 +68,7 @@ check "with what it missed" wait_until 10 serves "$lead" /cut
 answer=$(load_stop cut)
 check "nothing failed elsewhere" is_true '.failures == 0 and .requests > 10' <<<"$answer"
 check "its record is removed" wait_until 20 none_listed "${rest[0]}"
-check "who did it stands in the log" wait_until 10 grep -q '"fault armed".*"by":"socket","reason":"a drill"' "${data[$lead]}.log"
+check "the log names the actor and the reason of an armed fault" wait_until 10 grep -q '"fault armed".*"by":"socket","reason":"a drill"' "${data[$lead]}.log"
 
 # A slow store: leadership leaves, by the same rule as with a stalled disk.
 lead=$(leader)

@@ -16,7 +16,7 @@ counted() { # links closed for what was said, refused, or come to join
         awk '$1 ~ /^gw_link_(malformed|refused)_total|^gw_link_joins_total/ { sum += $2 } END { print sum + 0 }'
 }
 counts_more() { [ "$(counted)" -gt "$1" ]; }
-# Silence takes 10 s to tell, so those who fall silent do it together, beside the others.
+# A silent peer is detected after 10 s, so the silent cases run together, in the background.
 for how in half join-junk join-half; do
     tool poke "127.0.0.1:${peer[2]}" $how "${data[3]}" 15000 >"$dir/$how" 2>&1 &
     silent+=($!)
@@ -40,7 +40,7 @@ for how in half join-junk join-half; do
     index=$((index + 1))
 done
 refused_at_2() { [ "$(metric 2 gw_link_refused_total)" -ge 3 ]; }
-check "those who fall silent are counted" wait_until 2 refused_at_2
+check "peers that stop sending are counted as refused" wait_until 2 refused_at_2
 
 # Many at once.
 for i in 1 2 3 4 5 6 7 8; do

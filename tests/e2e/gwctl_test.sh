@@ -24,7 +24,7 @@ shape "a member has its keys" '.members[0] | (has("id") and has("name") and has(
 expect 0 "members" gw 1 cluster members -o json
 shape "members have their own noun" 'has("revision") and has("stale") and (.members | type) == "array" and (has("items") | not)'
 expect 0 "leader" gw 1 cluster leader
-says "says who" '^eu-1$'
+says "cluster leader prints the name of the leader" '^eu-1$'
 expect 0 "apply" gw 1 apply -f <(route more /more) -o json
 shape "apply has its keys" '(.revision | type) == "string" and .dryRun == false and .changed == true and
     .objects == [{"kind":"Route","name":"more","action":"created"}] and (.nodes[0] | has("name") and has("revision")) and .warnings == []'
@@ -60,7 +60,7 @@ expect 0 "get all as a table" gw 1 get all
 says "with headings" '^KIND +NAME +REVISION' '^Route +hello '
 expect 0 "-o wide" gw 1 get all -o wide
 expect 0 "describe" gw 1 describe route hello
-says "tells when, by whom, and the spec" '^Route hello$' '^revision [0-9]+, changed .* by ' 'prefix: /hello'
+says "describe shows the time and actor of the last change, and the spec" '^Route hello$' '^revision [0-9]+, changed .* by ' 'prefix: /hello'
 expect 0 "get --effective" gw 1 get route hello --effective -o json
 shape "has the policy in force" '.status.policyByListener.http.responseHeaderTimeout == {value: "1m", origin: "default"}'
 expect 0 "GWCTL_OUTPUT" env GWCTL_OUTPUT=json "$GW_BIN/gwctl" -e "unix:${data[1]}/admin.sock" get routes
@@ -76,7 +76,7 @@ expect 0 "--prune -l" gw 1 apply -f <(route kept /kept | sed 's/{name: kept}/{na
 shape "deletes what the selector matches and the file lacks" '[.objects[] | .name + " " + .action] | sort == ["kept created","labelled deleted"]'
 expect 2 "--prune without a selector" gw 1 apply -f <(route kept /kept) --prune
 expect 8 "deleting what is referred to" gw 1 delete service hello
-says "names who refers" 'hello' 'Route'
+says "the error names the Route that refers to the Service" 'hello' 'Route'
 
 # Usage.
 next_is() { # TYPED NEXT
@@ -160,7 +160,7 @@ check "a problem document with the place" is_true '.errors[0].line > 0 and .erro
 expect 8 "what only the server can refuse, as JSON" gw 1 apply -f <(route bad /bad | sed 's/service: [a-z]*/service: nobody/') -o json
 check "has its place too" is_true '.errors[0].line > 0' err
 
-# A home: who only looks leaves nothing there.
+# Read-only commands create no files in the home directory.
 mkdir "$dir/home"
 at_home() { env -u XDG_CONFIG_HOME HOME="$dir/home" "$GW_BIN/gwctl" "$@"; }
 is_bare() { [ -z "$(ls -A "$dir/home")" ]; }
@@ -180,8 +180,8 @@ expect 7 "https without a context" "$GW_BIN/gwctl" -e "https://127.0.0.1:${admin
 says "leads to the import" '^next: gwctl context import'
 expect 0 "context import" "$GW_BIN/gwctl" context import "${data[1]}/admin.yaml"
 expect 0 "then gwctl works over TLS" "$GW_BIN/gwctl" cluster leader
-says "and says who leads" '^eu-1$'
-expect 0 "and with the endpoint named" "$GW_BIN/gwctl" -e "https://127.0.0.1:${admin[1]}" get routes
+says "cluster leader prints the name of the leader over TLS" '^eu-1$'
+expect 0 "gwctl works over TLS with an explicit endpoint" "$GW_BIN/gwctl" -e "https://127.0.0.1:${admin[1]}" get routes
 expect 0 "import with endpoints of its own" "$GW_BIN/gwctl" -e "https://localhost:${admin[1]},https://127.0.0.1:${admin[1]}" context import "${data[1]}/admin.yaml" --name elsewhere
 check "which are the context's then" grep -q "https://localhost:${admin[1]}" "$XDG_CONFIG_HOME/gwctl/elsewhere.yaml"
 expect 0 "and work" "$GW_BIN/gwctl" --context elsewhere cluster leader

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Change history (what, when, who and why), get --revision, and rollback to an earlier revision.
+# Change history (changes, time, actor and message), get --revision, and rollback to an earlier revision.
 . "$GW_ROOT/tests/lib/tap.sh"
 . "$GW_ROOT/tests/lib/cluster.sh"
 cluster_open
@@ -20,7 +20,7 @@ gw "$follower" delete route a -m "no more" >/dev/null
 fourth=$(revision)
 
 expect 0 "history" gw "$follower" history
-says "has a line per revision, with who, what and why" '^REVISION +AT +BY +CHANGES +MESSAGE' \
+says "history has a line per revision, with the actor, the changes and the message" '^REVISION +AT +BY +CHANGES +MESSAGE' \
     "^$first +20..-.* socket +.*Route/hello created.*the beginning" "^$second .*Route/a created +a route for Ann" \
     "^$third .*Route/a changed, Route/b created" "^$fourth .*Route/a deleted +no more"
 expect 0 "history as JSON" gw 1 history -o json
@@ -79,7 +79,7 @@ check "all three are there" is_true '.members | length == 3' "$dir/out"
 
 # What cannot be.
 expect 8 "a rollback that would break a reference" gw 1 rollback service hello
-says "names who refers" 'Route.hello|hello.*Route' '^next: '
+says "the rollback error names the Route that refers to the Service" 'Route.hello|hello.*Route' '^next: '
 expect 4 "a revision to come" gw 1 rollback --to 99999
 expect 4 "an object that never was" gw 1 rollback route never
 expect 2 "a kind without a name" gw 1 rollback route

@@ -207,10 +207,10 @@ same "response headers are set from variables" "eu-1 hello one" "$(header x-serv
 check "response headers are removed" [ -z "$(header content-type)" ]
 same "request headers are set from variables" "eu-1 eu" "$(seen x-node) $(seen x-in-region)"
 check "request headers are removed" [ -z "$(seen x-secret)" ]
-same "X-Forwarded-* of nobody we trust is replaced" "127.0.0.1 http " "$(seen x-forwarded-for) $(seen x-forwarded-proto) $(seen forwarded)"
+same "X-Forwarded-* from an untrusted client is replaced" "127.0.0.1 http " "$(seen x-forwarded-for) $(seen x-forwarded-proto) $(seen forwarded)"
 same "the client's host goes on" demo.example "$(seen host)"
 check "hop-by-hop headers end here" [ -z "$(seen x-hop)$(seen te)$(seen keep-alive)" ]
-check "a request id of nobody we trust is replaced by ours, which names the node" \
+check "a request id from an untrusted client is replaced by one that names the node" \
     [ "$(seen x-request-id | grep -c '^eu-1-')$(header x-request-id)" = "1$(seen x-request-id)" ]
 curl -s -H 'host: demo.example' -H 'x-forwarded-for: 6.6.6.6' -H 'x-request-id: mine' -D head -o body "http://127.0.0.1:$trusted/plain"
 same "a trusted proxy's are kept" "6.6.6.6, 127.0.0.1 mine mine" "$(seen x-forwarded-for) $(seen x-request-id) $(header x-request-id)"
@@ -245,8 +245,8 @@ page "<p>now" 644
 check "a change of it too" wait_until 15 closed_is "200 text/html <p>now"
 page "a key" 600
 complains() { grep -qa "$1" "${data[1]}.log"; }
-check "what not everybody may read is not sent" wait_until 15 complains 'closed.html.*not readable by everyone'
-check "nor what was there before" wait_until 15 closed_is "503  this node cannot read the file for this response"
+check "a file that is not world-readable is refused and logged" wait_until 15 complains 'closed.html.*not readable by everyone'
+check "the previous content of the refused file is not served" wait_until 15 closed_is "503  this node cannot read the file for this response"
 get /moved
 same "redirect" "308 https://www.example/at/moved" "$code $(header location)"
 get /old/api/users?x=1
@@ -316,8 +316,8 @@ failures=0
 for i in 1 2 3 4 5 6 7 8 9 10 11 12; do get /half; [ "$code" = 200 ] || failures=$((failures + 1)); done
 check "a dead endpoint is tried once and another takes the request" [ $failures = 0 ]
 check "which is counted" [ -n "$(curl -s "http://127.0.0.1:${health[1]}/metrics" | grep '^gw_retries_total{.*half-dead')" ]
-get /dead; same "nobody to connect to: 502" "502 upstream_connect" "$code $(header gw-reason)"
-get '/dead' -d x; same "and for a POST" "502 upstream_connect" "$code $(header gw-reason)"
+get /dead; same "a failed upstream connection gives 502" "502 upstream_connect" "$code $(header gw-reason)"
+get '/dead' -d x; same "a failed upstream connection gives 502 for a POST" "502 upstream_connect" "$code $(header gw-reason)"
 get '/plain?reset=1' -d x; same "a reset: 502" "502 upstream_reset" "$code $(header gw-reason)"
 get /no-http
 check "an upstream that speaks no HTTP: 502" grep -qE '^502 upstream_(invalid|reset)$' <<<"$code $(header gw-reason)"
@@ -334,9 +334,9 @@ logged() { grep -a '^{"ts"' "${data[1]}.log" | jq -c "select($1)" | head -n 1; }
 is_logged() { [ -n "$(logged "$1")" ]; }
 get /plain/logged?a=1 -A 'a "client"'
 check "a request has a line of JSON" wait_until 5 is_logged '.path == "/plain/logged?a=1" and .status == 200'
-same "that tells who asked what, and who answered" 'eu-1 127.0.0.1 GET demo.example a "client" plain hello hello-1 1' \
+same "the log line names the client, the request and the upstream" 'eu-1 127.0.0.1 GET demo.example a "client" plain hello hello-1 1' \
     "$(logged '.path == "/plain/logged?a=1"' | jq -r '"\(.node) \(.client_ip) \(.method) \(.host) \(.user_agent) \(.route) \(.service) \(.endpoint) \(.attempts)"')"
-same "under the id that the client got" "$(header x-request-id)" "$(logged '.path == "/plain/logged?a=1"' | jq -r .request_id)"
+same "the log line has the request id that the client got" "$(header x-request-id)" "$(logged '.path == "/plain/logged?a=1"' | jq -r .request_id)"
 get /nowhere/logged
 check "a refusal has one with its reason" wait_until 5 is_logged '.path == "/nowhere/logged" and .reason == "no_route" and .status == 404'
 cat >log.yaml <<YAML
@@ -356,7 +356,7 @@ get '/nowhere?token=secret'
 id=$(header x-request-id)
 expect 0 "what was answered is known by its id" gw 1 explain request "$id"
 says "with the reason, and without secrets" '^reason  *no_route' '^status  *404' '/nowhere\?token=\*\*\*' '^next: gwctl explain GET'
-expect 4 "of what went well nothing is kept" gw 1 explain request nobody-0000
+expect 4 "explain request exits 4 for an unknown request id" gw 1 explain request nobody-0000
 
 # What was counted.
 metrics=$(curl -s "http://127.0.0.1:${health[1]}/metrics")

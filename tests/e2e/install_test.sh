@@ -44,7 +44,7 @@ check "a refused prefix is unchanged" test "$(ls -A "$dir/bad")" = share
 
 mkdir -m 555 "$dir/readonly"
 chmod 755 "$dir"
-cp "$GW_ROOT/deploy/install.sh" "$dir/" # user nobody may have no access to the checkout
+cp "$GW_ROOT/deploy/install.sh" "$dir/" # user `nobody` may have no access to the checkout
 unprivileged=()
 [ "$(id -u)" != 0 ] || unprivileged=(setpriv --reuid 65534 --regid 65534 --clear-groups)
 expect 1 "a read-only prefix is refused" "${unprivileged[@]}" "$dir/install.sh" check "$dir/readonly/new"

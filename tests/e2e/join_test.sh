@@ -36,8 +36,8 @@ costs_no_entry() { # others may be written meanwhile, as node 2 gets its vote, b
     join 3 "$one" >/dev/null 2>&1
     [ "$(metric 1 gw_raft_last_index)" = "$index" ]
 }
-check "who is refused costs no log entry" wait_until 20 costs_no_entry
-check "and is counted" [ "$(($(metric 1 gw_joins_refused_total) + $(metric 2 gw_joins_refused_total)))" -ge 2 ]
+check "a refused join appends no log entry" wait_until 20 costs_no_entry
+check "refused joins are counted" [ "$(($(metric 1 gw_joins_refused_total) + $(metric 2 gw_joins_refused_total)))" -ge 2 ]
 
 short=$(token --ttl 1s)
 id=$(gw 1 cluster token list -o json | jq -r '.items | max_by(.expires) | .id')
@@ -69,7 +69,7 @@ mapfile -t free < <(ports 2)
 expect 7 "a token of another cluster is refused" join 3 "$(cat "$dir/other-token")"
 says "and says why" '(another cluster|CA|certificate|pin)' 'next: '
 check "the token file is for its owner alone" [ "$(stat -c %a "$dir/other-token")" = 600 ]
-check "nobody joined by all this" [ "$(members)" = 2 ]
+check "the failed joins added no member" [ "$(members)" = 2 ]
 
 # What failed leaves the directory free for the next try.
 expect 0 "the good token works after all" join 3 "$good"
@@ -83,8 +83,8 @@ says "and says what to do" "(already|--if-needed)"
 expect 0 "init with --if-needed on node 1's directory is done at once" "$GW_BIN/gwctl" cluster init --data-dir "${data[1]}" \
     --name "${name[1]}" --region eu --cluster story --if-needed
 "$GW_BIN/gwctl" cluster init --data-dir "${data[1]}" --name another --region eu --if-needed >"$dir/out" 2>"$dir/err"
-check "as another node it is refused" [ $? != 0 ]
-says "naming who lives there" "${name[1]}"
+check "init --if-needed with another node name is refused" [ $? != 0 ]
+says "the error names the node that owns the data directory" "${name[1]}"
 
 expect 0 "three become three voters" gw 1 cluster wait --voters 3 --healthy --timeout 30s
 expect 0 "a fourth joins" join 4 "$good"

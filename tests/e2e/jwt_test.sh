@@ -36,14 +36,14 @@ $(route shop /shop | sed 's|hello}|hello, auth: {jwt: {jwks: id, audience: [shop
 YAML
 expect 0 "an issuer and a route for its customers" gw 1 apply -f shop.yaml --wait all
 check "a token lets its bearer in" gives 200 /shop "$(issuer_token first "$(claims ann)")" -H 'x-user: root'
-check "the upstream is told who, by nobody but us" [ "$(seen x-user) $(seen x-consumer)" = "ann jwt:ann" ]
-check "also where nobody is asked" gives 200 /hello none -H 'x-user: root' -H 'X_User: root'
-check "which nobody else may say" [ -z "$(seen x-user)$(seen x_user)" ]
-check "one that has expired does not" gives 401 /shop "$(issuer_token first "$(claims ann 1700000000)")"
+check "the upstream gets the identity headers of the gateway, not those of the client" [ "$(seen x-user) $(seen x-consumer)" = "ann jwt:ann" ]
+check "a route without authentication serves a request with claim headers" gives 200 /hello none -H 'x-user: root' -H 'X_User: root'
+check "a route without authentication removes claim headers" [ -z "$(seen x-user)$(seen x_user)" ]
+check "an expired token gets 401" gives 401 /shop "$(issuer_token first "$(claims ann 1700000000)")"
 just=$(($(date +%s) - 20)) # clocks may differ by a minute
-check "one that has just expired does" gives 200 /shop "$(issuer_token first "$(claims ann "$just")")"
-check "nor one of another key" gives 401 /shop "$(issuer_token second "$(claims ann)")"
-check "nor one that calls itself unsigned" gives 401 /shop "$(issuer_token first "$(claims ann)" '{"alg":"none"}' | sed 's/[^.]*$//')"
+check "a token that expired within the clock tolerance is accepted" gives 200 /shop "$(issuer_token first "$(claims ann "$just")")"
+check "a token signed with another key gets 401" gives 401 /shop "$(issuer_token second "$(claims ann)")"
+check "a token with alg none gets 401" gives 401 /shop "$(issuer_token first "$(claims ann)" '{"alg":"none"}' | sed 's/[^.]*$//')"
 public=$(openssl rsa -in first.pem -pubout 2>/dev/null)
 head=$(printf '{"alg":"HS256","kid":"first"}' | base64url).$(printf '{%s}' "$(claims ann)" | base64url)
 check "nor one signed with the public key as a secret" gives 401 /shop \
@@ -75,7 +75,7 @@ secure=$(ports 1)
 "$GW_BIN/upstream" --listen "127.0.0.1:$secure" --tls-cert id.pem --tls-key id.key --file third.json >/dev/null 2>&1 &
 wait_until 10 curl -sfk -o /dev/null "https://127.0.0.1:$secure/"
 jwks "url: \"https://127.0.0.1:$secure/\"" | apply 1 -q --wait all
-check "an issuer that nobody vouches for is not believed" wait_until 20 eval \
+check "keys are not fetched from an issuer with an untrusted certificate" wait_until 20 eval \
     'gw 1 jwks list -o json | is_true ".items[0] | .state == \"none\" and (.why | test(\"certificate\"))"'
 lacks_keys() { gw 1 doctor -o json | is_true 'any(.findings[]; .condition == "jwks_unavailable" and .severity == "critical" and .object == "jwks/id")'; }
 check "a Jwks in use without keys is a critical finding" wait_until 20 lacks_keys
@@ -103,9 +103,9 @@ shows first second >keys.yaml
 expect 0 "it shows another one" gw 1 apply -f keys.yaml --wait all
 check "which is fetched for the first token of it" becomes 200 /shop "$(issuer_token second "$(claims ann)")"
 status=503 shows >keys.yaml
-expect 0 "it shows none any more" gw 1 apply -f keys.yaml --wait all
-gives 401 /shop "$(issuer_token third "$(claims ann)")" # somebody asks for more
-check "and is asked again" wait_until 20 grep -q 'JWKS cannot be fetched.*unexpected HTTP status 503' "${data[1]}.log"
+expect 0 "the JWKS endpoint starts to return 503" gw 1 apply -f keys.yaml --wait all
+gives 401 /shop "$(issuer_token third "$(claims ann)")" # an unknown key triggers a fetch
+check "the failed JWKS fetch is logged" wait_until 20 grep -q 'JWKS cannot be fetched.*unexpected HTTP status 503' "${data[1]}.log"
 check "what was known is used meanwhile" gives 200 /shop "$(issuer_token second "$(claims ann)")"
 node_stop 1
 node_start 1
@@ -129,14 +129,14 @@ spec:
 YAML
 expect 0 "an issuer says where its keys are" gw 1 apply -f discovered.yaml --wait all
 printf 'apiVersion: gw/v1\nkind: Jwks\nmetadata: {name: id}\nspec: {issuer: "%s/id", refetchEvery: 1h}\n' "$url" >found.yaml
-expect 0 "nobody else has to" gw 1 apply -f found.yaml --wait all
-check "they are found" becomes 200 /shop "$(issuer_token first "$(claims ann | sed "s|https://id.example|$url/id|")")"
+expect 0 "a Jwks with an issuer and no URL is applied" gw 1 apply -f found.yaml --wait all
+check "the keys are found through OpenID discovery" becomes 200 /shop "$(issuer_token first "$(claims ann | sed "s|https://id.example|$url/id|")")"
 shows first second | apply 1 -q --wait all
 early=$(issuer_token second "$(claims ann | sed "s|https://id.example|$url/id|")")
 gives 401 /shop "$early"
 age() { gw 1 jwks list -o json | jq '.items[0].fetchedMs'; }
 asked=$(age)
-is_later() { [ "$(age)" -gt $((asked + 750)) ]; } # than three looks at who is wanted
+is_later() { [ "$(age)" -gt $((asked + 750)) ]; } # longer than three polls for missing keys
 check "for an unknown key they are fetched no sooner than refetchEvery" eval 'wait_until 20 is_later && gives 401 /shop "$early"'
 slow=$(ports 1)
 echo 200 >slow.status

@@ -16,8 +16,8 @@ node_kill 2
 unseen() { gw 1 cluster members -o json | is_true 'any(.members[]; .name == "us-1" and .state == "unreachable")'; }
 check "the stand-by is gone" wait_until 10 unseen
 expect 5 "the only voter is not removed, not by force" gw 1 cluster remove eu-1 --yes --force
-says "since nobody could take its vote" 'no quorum|may vote' '^next: '
-check "nor does it offer to" eval '! grep -q -- "--force does it" "$dir/err"'
+says "the error says that no other node can take the vote" 'no quorum|may vote' '^next: '
+check "the error does not suggest --force" eval '! grep -q -- "--force does it" "$dir/err"'
 expect 0 "writes go on" gw 1 apply -f <(route one /one)
 
 node_start 2

@@ -51,8 +51,8 @@ note "$(metric "$late" gw_raft_dump_bytes_received_total) bytes in $(metric "$la
 answer=$(load_stop beside)
 note "load meanwhile: $answer; the leader's memory went from $memory to $(memory_kb "$lead") kB"
 check "which came in many pieces" [ "$(metric "$late" gw_raft_dump_pieces_received_total)" -ge 40 ]
-check "no election came of it" [ "$(state)" = "$before" ]
-check "nobody even asked for one" [ "$(campaigns)" = "$asked" ]
+check "the snapshot transfer causes no election" [ "$(state)" = "$before" ]
+check "no node starts a campaign during the snapshot transfer" [ "$(campaigns)" = "$asked" ]
 check "no request failed meanwhile" is_true '.failures == 0' <<<"$answer"
 route after /after | apply "$late" >/dev/null
 check "and it goes on with the others" wait_until 10 all_serve /after

@@ -32,8 +32,8 @@ check "a region's limit is dealt out there" wait_until 30 shows 1 \
 check "and so is the other's" wait_until 30 shows 2 '.items[0].owner == "us-1"' --policy Route/regional
 expect 0 "limits are listed" gw 2 limits list
 says "each with its numbers" '^POLICY +RATE' '^Route/own +5/1m +5 +node +consumer +- +- +-$' '^Route/regional .* us-1 +us-1: [0-9.]+%$'
-check "a Consumer has his own rate" shows 1 '[.items[].rate] == ["7/1m"]' --key mobile
-expect 4 "a limit that is none is not found" gw 1 limits --policy nobody
+check "a Consumer has its own rate" shows 1 '[.items[].rate] == ["7/1m"]' --key mobile
+expect 4 "limits exits 4 for an unknown policy" gw 1 limits --policy nobody
 
 # spent EU US: calls a second that each may let through; both are asked for more, at the same time.
 spent() {

@@ -37,8 +37,8 @@ done
 within "10,000 routes, from gwctl's start until all three serve the last one" 2000 "$best" ms
 check "all of them are there" [ "$(gw 1 get route -o name | wc -l)" = 10001 ]
 check "the first is served as well" all_serve "/r$round/1"
-check "no election came of it" [ "$(state)" = "$before" ]
-check "nobody even asked for one" [ "$(campaigns)" = "$asked" ]
+check "applying the routes causes no election" [ "$(state)" = "$before" ]
+check "no node starts a campaign while the routes are applied" [ "$(campaigns)" = "$asked" ]
 
 echo '{apiVersion: gw/v1, kind: Route, metadata: {name: hidden},
        spec: {match: {hosts: [demo.example], path: {regex: ^/hello/a}}, service: hello}}' | apply 1 >/dev/null 2>&1

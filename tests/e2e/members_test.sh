@@ -20,26 +20,26 @@ is_leader() { [ "$(leader_name "${2:-1}")" = "$1" ]; }
 
 # Leadership.
 old=$(leader_name)
-expect 0 "leadership is handed to whoever is best" gw 1 cluster transfer
-says "naming who leads now" 'leads$'
-check "which is another" [ "$(leader_name)" != "$old" ]
+expect 0 "a transfer without a target succeeds" gw 1 cluster transfer
+says "the transfer prints the new leader" 'leads$'
+check "the leader has changed after the transfer" [ "$(leader_name)" != "$old" ]
 is_audited() { gw 1 events -o json | is_true 'any(.events[]; .type == "audit" and .object == "POST /v1/cluster/transfer")'; }
-check "an event says who wanted it" wait_until 10 is_audited
-expect 0 "and to whom it shall go" gw 1 cluster transfer "$old"
-says "by name" "^$old leads$"
-expect 0 "asked again nothing is done" gw 2 cluster transfer "$old"
-says "and said so" "$old leads already"
+check "a transfer produces an audit event" wait_until 10 is_audited
+expect 0 "a transfer to a named node succeeds" gw 1 cluster transfer "$old"
+says "the transfer prints the named node as the leader" "^$old leads$"
+expect 0 "a transfer to the current leader succeeds" gw 2 cluster transfer "$old"
+says "the output says that the node already leads" "$old leads already"
 standby=$(members | jq -r '.members[] | select(.role == "standby") | .name')
 expect 5 "a stand-by cannot lead" gw 1 cluster transfer "$standby"
-says "and what to do" '^gwctl: .*no vote' "^next: gwctl cluster promote $standby"
-expect 4 "nor who is not there" gw 1 cluster transfer eu-9
-says "did you mean" "did you mean '(eu-1|eu-2)'" '^next: '
+says "the error suggests promoting the stand-by" '^gwctl: .*no vote' "^next: gwctl cluster promote $standby"
+expect 4 "a transfer to an unknown node exits 4" gw 1 cluster transfer eu-9
+says "the error suggests a similar node name" "did you mean '(eu-1|eu-2)'" '^next: '
 
 # Roles.
 expect 2 "an unknown role is bad usage" gw 1 cluster role us-1 wittness
 says "did you mean" "did you mean 'witness'" '^next: '
-expect 4 "a role for nobody" gw 1 cluster role nobody voter
-expect 2 "a role of nobody" gw 1 cluster role us-1
+expect 4 "setting the role of an unknown node exits 4" gw 1 cluster role nobody voter
+expect 2 "cluster role without a role is bad usage" gw 1 cluster role us-1
 expect 0 "the stand-by is promoted" gw 1 cluster promote "$standby" --timeout 20s
 check "and has a vote" wait_until 30 has_role "$standby" voter
 check "there are still three" wait_until 10 has_voters 3
@@ -47,7 +47,7 @@ expect 0 "promoted again" gw 1 cluster promote "$standby"
 says "it is already" 'role voter already, now voter'
 expect 0 "and demoted" gw 1 cluster demote "$standby" --timeout 20s
 check "it has no vote any more" wait_until 20 has_role "$standby" standby
-check "somebody else has taken it" wait_until 30 has_voters 3
+check "another node replaces the demoted voter" wait_until 30 has_voters 3
 expect 0 "demoted again" gw 1 cluster demote "$standby"
 says "it is already" 'role standby already, now standby'
 expect 0 "as JSON" gw 1 cluster role "$standby" auto -o json
@@ -86,7 +86,7 @@ check "a transfer to a number: 404 or 4xx" grep -qE '^4' <<<"$(raw -X POST -d '{
 check "a transfer by a list: 400" [ "$(raw -X POST -d '[]' http://x/v1/cluster/transfer)" = 400 ]
 
 for body in '{"role":["standby"]}' '{"rol":"standby"}' '{"uses":[3]}' '{"ttl":5}' '[]'; do
-    check "a token of nobody knows what, $body: 422" [ "$(raw -X POST -d "$body" http://x/v1/cluster/tokens)" = 422 ]
+    check "an invalid join token request, $body: 422" [ "$(raw -X POST -d "$body" http://x/v1/cluster/tokens)" = 422 ]
 done
 check "a role by another name: 422" [ "$(raw -X PATCH -d '{"role":"auto","rol":"standby"}' http://x/v1/cluster/members/us-1)" = 422 ]
 says "naming it" "unknown field 'rol'"
@@ -95,7 +95,7 @@ check "a rotation of the authority by a list: 422" [ "$(raw -X POST -d '{"ca":[t
 check "a key to export to that is none: 422" [ "$(raw -X POST -d '{"publicKey":["a"]}' http://x/v1/cluster/keys/export)" = 422 ]
 
 # Removal.
-expect 4 "who is not there cannot be removed" gw 1 cluster remove ap-7 --yes
+expect 4 "removing an unknown node exits 4" gw 1 cluster remove ap-7 --yes
 says "did you mean" "did you mean 'ap-1'" '^next: '
 gone=$(leader_name)
 me=$(number_of "$gone")
@@ -125,11 +125,11 @@ check "and is no member" still
 node_kill "$me"
 old_id=$(awk '/^id:/ { print $2 }' "${data[$me]}/identity")
 rm -rf "${data[$me]}"
-node_join "$me" || not_ok "it joins anew"
+node_join "$me" || not_ok "the wiped node joins again"
 node_start "$me"
 back() { members "$one" | is_true --arg n "$gone" --arg id "${old_id:-0}" 'any(.members[]; .name == $n and .id != $id and .state == "follower")'; }
-check "wiped and joined anew it is back, under another id" wait_until 20 back
-check "and serves" wait_until 10 serves "$me" /later
+check "a wiped node rejoins under another id" wait_until 20 back
+check "the rejoined node serves" wait_until 10 serves "$me" /later
 
 # Below a quorum nothing is taken away.
 mapfile -t voting < <(members "$one" | jq -r '.members[] | select(.role == "voter") | .name')
@@ -138,7 +138,7 @@ for n in $(members "$one" | jq -r '.members[] | select(.role == "standby") | .na
     node_kill "$me" # what removes it is not in its log
     gw "$one" cluster remove "$n" --yes >/dev/null 2>&1 || not_ok "$n is removed"
     node_start "$me"
-    check "who was away when it was removed is told so by the others" wait_until 20 knows
+    check "a node that was removed while down learns of it from its peers" wait_until 20 knows
     node_kill "$me"
 done
 lead=$(leader_name "$one")
@@ -157,7 +157,7 @@ two() { members "$at" | is_true '.members | length == 2'; }
 check "two are left" wait_until 5 two
 expect 0 "and take writes" gw "$at" apply -f <(route last /last)
 node_kill "$(number_of "$alive")"
-expect 6 "without a quorum nobody is promoted" gw "$at" cluster promote "$alive"
-says "and says why" 'no quorum' '^next: '
-expect 6 "nor leadership handed over" gw "$at" cluster transfer
+expect 6 "a promotion without a quorum exits 6" gw "$at" cluster promote "$alive"
+says "the promotion error says that there is no quorum" 'no quorum' '^next: '
+expect 6 "a transfer without a quorum exits 6" gw "$at" cluster transfer
 tap_end

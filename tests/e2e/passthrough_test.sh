@@ -56,7 +56,7 @@ metadata: {name: b}
 spec: {match: {hosts: [b.example, "*.b.example"], listeners: [pass]}, service: b}
 EOC
 
-# NAME CERTIFICATE [OPTION…]: by the certificate of whom an answer comes.
+# NAME CERTIFICATE [OPTION…]: requests NAME and verifies the server against CERTIFICATE.
 page() {
     local host=$1 certificate=$2
     shift 2
@@ -85,9 +85,9 @@ check "the name may be written in any case" grep -q 'CN *= *b' <(shake -serverna
 protocols=$(printf 'protocol-%050d,' 1 2 3 4 5 6 7 8 9 10)
 check "a hello may come in several records" grep -q 'CN *= *a' <(shake -servername a.example -max_send_frag 512 -alpn "${protocols%,}")
 
-check "a name that nobody has is told so" grep -q 'alert number 112' <(shake -servername c.example)
-check "so is a client that asks for none" grep -q 'alert number 112' <(shake -noservername)
-check "and both are counted" wait_until 5 counted 'gw_tls_hellos_refused_total{listener="pass",why="unknown_name"}' 2
+check "an unknown server name gets the alert unrecognized_name" grep -q 'alert number 112' <(shake -servername c.example)
+check "a hello without a server name gets the alert unrecognized_name" grep -q 'alert number 112' <(shake -noservername)
+check "both refused hellos are counted" wait_until 5 counted 'gw_tls_hellos_refused_total{listener="pass",why="unknown_name"}' 2
 code=0
 curl -s --max-time 5 -o /dev/null "http://127.0.0.1:$front/" || code=$?
 check "plain HTTP gets an end" test "$code" = 52
@@ -98,8 +98,8 @@ check "connections count by their route" wait_until 5 counted 'gw_tcp_connection
 
 expect 0 "explain of a name" gw 1 explain GET https://X.b.example/ --listener pass
 says "tells where it leads" '^route +b$' '^service +b$' '^endpoint +b-1$' '^result +relay of bytes$'
-expect 0 "explain of a name that nobody has" gw 1 explain GET https://c.example/ --listener pass
-says "tells why not" 'skipped a: host c.example is not among its hosts' '^result +no_route: alert unrecognized_name$'
+expect 0 "explain accepts an unknown server name" gw 1 explain GET https://c.example/ --listener pass
+says "explain shows why no route matches the name" 'skipped a: host c.example is not among its hosts' '^result +no_route: alert unrecognized_name$'
 
 bytes=$(ports 1)
 cat >"$dir/tcp.yaml" <<EOC
@@ -121,8 +121,8 @@ spec: {match: {listeners: [pass]}, service: rest}
 EOC
 expect 0 "a route without hosts is applied" gw 1 apply -f "$dir/rest.yaml"
 unnamed() { shake -noservername | grep -q 'CN *= *rest'; }
-check "it takes those who ask for no name" wait_until 10 unnamed
-check "and the rest" grep -q 'CN *= *rest' <(shake -servername c.example)
+check "a route without hosts takes clients that send no server name" wait_until 10 unnamed
+check "a route without hosts takes unmatched server names" grep -q 'CN *= *rest' <(shake -servername c.example)
 
 cat >"$dir/wrong.yaml" <<EOC
 apiVersion: gw/v1
@@ -133,8 +133,8 @@ EOC
 expect 8 "a route by path cannot name the listener" gw 1 apply -f "$dir/wrong.yaml"
 says "and is told why" 'wrong.yaml:4:.*match.path is not possible'
 
-# Servers that must be told whose connection they get, or else close it: a Listener of the same node, which answers with
-# whom it was told of, is passed through to, and is called by HTTP over TLS.
+# Upstreams that require a PROXY protocol header. The upstream is a Listener of the same node, which responds with the
+# client address from that header. It is reached by TLS passthrough and by HTTP over TLS.
 inner=$(ports 1)
 told() { # VERSION PROTOCOL
     cat <<EOC
@@ -196,10 +196,10 @@ called() {
 for version in v1 v2; do
     for protocol in http/1.1 h2; do
         told $version $protocol >"$dir/told.yaml"
-        expect 0 "services that are told by $version, $protocol, are applied" gw 1 apply -f "$dir/told.yaml" --wait all
-        check "who is passed through is told by $version" wait_until 10 passed 127.0.0.2
-        check "who calls is told by $version over $protocol" wait_until 10 called 127.0.0.2
-        check "another is told as another by $version over $protocol" called 127.0.0.3
+        expect 0 "services with PROXY protocol $version and $protocol are applied" gw 1 apply -f "$dir/told.yaml" --wait all
+        check "PROXY protocol $version carries the address of a passthrough client" wait_until 10 passed 127.0.0.2
+        check "PROXY protocol $version carries the client address over $protocol" wait_until 10 called 127.0.0.2
+        check "PROXY protocol $version carries the address of a second client over $protocol" called 127.0.0.3
     done
 done
 

@@ -28,7 +28,7 @@ done
 after=$(metric 1 gw_raft_applied_index)
 note "$((after - before)) entries applied"
 check "there was something to compare" [ "$((after - before))" -gt 500 ]
-check "nobody was quarantined in a minute of load" [ "$worst" = 0 ]
+check "no node is quarantined in a minute of load" [ "$worst" = 0 ]
 for i in 1 2 3; do check "no state is split at node $i, none lags" [ "$(metric "$i" gw_state_split)$(metric "$i" gw_apply_lagging)" = 00 ]; done
 for i in 1 2 3; do load_stop "peace$i" >"$dir/load"; check "no request failed at node $i" is_true '.failures == 0 and .requests > 100' "$dir/load"; done
 
@@ -90,6 +90,6 @@ check "the cluster is healthy again" wait_until 60 degraded "$good" ok
 check "it serves all there is" wait_until 10 serves "$bad" /bbb
 check "all hold the same" wait_until 10 in_sync 1 2 3
 check "an event tells that it is over" wait_until 10 has_event "$good" divergence same
-check "nobody is quarantined" [ "$(for i in 1 2 3; do metric "$i" gw_member_quarantined; done | tr -d '\n')" = 000 ]
+check "no node is quarantined after the repair" [ "$(for i in 1 2 3; do metric "$i" gw_member_quarantined; done | tr -d '\n')" = 000 ]
 for w in leader good; do load_stop "$w" >"$dir/load"; check "no request failed meanwhile ($w)" is_true '.failures == 0 and .requests > 100' "$dir/load"; done
 tap_end

@@ -53,7 +53,7 @@ is_drained() {
     is_dealt_out 1 3 && lap 0 && lap 2 && is_true '.refused > 0 and .share <= 101' spent.json && [ "$before" = "$(index)" ]
 }
 lap 2
-check "who owns what is settled, and the burst is spent" wait_until 40 is_drained
+check "ownership is settled, and the burst is spent" wait_until 40 is_drained
 never_above "from the first call on"
 lap "$seconds"
 check "grants and ownership append nothing to the log" test "$before" = "$(index)"
@@ -70,7 +70,7 @@ befall() { # WHAT FAULT REMEDY
     local owner was
     was=$(limit 1 | jq -r .owner)
     for owner in 1 2 3; do [ "${name[owner]}" != "$was" ] || break; done
-    check "$1: it is known who" test "${name[owner]}" = "$was"
+    check "$1: the owner is a known node" test "${name[owner]}" = "$was"
     "$2" "$owner"
     check "$1: another deals the limit out" wait_until 40 is_replaced $((owner % 3 + 1)) "$owner"
     note "$1: $was is replaced after $(($(now_ms) - began)) ms"

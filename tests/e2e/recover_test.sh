@@ -56,10 +56,10 @@ expect 0 "it takes writes" gw "$ahead" apply -f <(route after /after)
 
 # The old epoch, on contact.
 node_start "$behind"
-check "who was left behind is refused, and is told so" wait_until 20 log_says "$behind" 'the cluster was recovered without this node'
-check "as is who refuses" wait_until 20 log_says "$ahead" 'the cluster was recovered without it'
+check "a node left out of the recovery logs that it is refused" wait_until 20 log_says "$behind" 'the cluster was recovered without this node'
+check "the recovered node logs that it refuses the old node" wait_until 20 log_says "$ahead" 'the cluster was recovered without it'
 says_on_contact=$(grep -c 'recovered without' "${data[$behind]}.log")
-check "once, not at every try" [ "$says_on_contact" -le 4 ]
+check "the refusal is not logged at every attempt" [ "$says_on_contact" -le 4 ]
 check "its configuration is served all the same" wait_until 10 serves "$behind" /hello
 check "it has no part in the cluster" [ "$(gw "$ahead" cluster members -o json | jq '.members | length')" = 1 ]
 expect 1 "while it runs it is not replaced" replace "$behind"

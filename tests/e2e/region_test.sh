@@ -16,8 +16,8 @@ explained() { gw 1 -o json explain "$1" "$2" | is_true "$3"; }
 
 expect 0 "regions are listed" gw 1 region list
 says "all of them take traffic" '^ap  *active' '^eu  *active' '^us  *active'
-expect 0 "a trial run says who would take the traffic" gw 2 region evacuate us --dry-run
-says "and changes nothing" '^eu serves ' '^ap serves ' '^us active, unchanged'
+expect 0 "a dry run of an evacuation succeeds" gw 2 region evacuate us --dry-run
+says "the dry run names the regions that would serve, and changes nothing" '^eu serves ' '^ap serves ' '^us active, unchanged'
 check "it is active still" state_is us active
 
 expect 0 "a region is evacuated, from any node" gw 2 region evacuate us
@@ -58,13 +58,13 @@ catch_up 2
 expect 0 "and listed so" gw 2 breakers
 says "in its region alone" '^hello  *us  *forced-open  *-  *maintenance' '^hello  *eu  *closed'
 check "which does not speak against the region" explained region us '.evidence | .servicesOut == 0 and .failingMs == 0'
-expect 0 "and explained" gw 1 explain breaker hello@us
-says "by whom, and until when" '^state  *forced-open' '^reason  *maintenance' '^outlook .*operator'
+expect 0 "explain shows the forced breaker" gw 1 explain breaker hello@us
+says "explain shows the state, the reason and the outlook of the forced breaker" '^state  *forced-open' '^reason  *maintenance' '^outlook .*operator'
 check "a node tells what it does itself, in its own region" explained breaker hello '.local == {node: "eu-1", passPercent: 100, by: "cluster"}'
 check "and nothing of another" explained breaker hello@us 'has("local") and .local == null'
-expect 4 "none is explained in a region that there is not" gw 1 explain breaker hello@mars
-expect 4 "nor an endpoint that there is not" gw 1 explain endpoint hello/nobody
-expect 4 "of no service there is none" gw 1 breakers trip nothing --reason x --for 1m
+expect 4 "explain breaker exits 4 for an unknown region" gw 1 explain breaker hello@mars
+expect 4 "explain endpoint exits 4 for an unknown endpoint" gw 1 explain endpoint hello/nobody
+expect 4 "breakers trip exits 4 for an unknown service" gw 1 breakers trip nothing --reason x --for 1m
 check "one region is not everywhere" explained breaker hello '.openIn == ["us"] and .everywhere == false and .panic.active == false'
 gw 1 -q breakers trip hello@ap --reason maintenance --for 1h
 check "two of three are" wait_until 5 explained breaker hello '.everywhere'
@@ -91,7 +91,7 @@ expect 0 "it is held up" gw 1 health set "$endpoint" up --reason "disk is in"
 check "which ends the panic" wait_until 5 explained breaker hello '.panic.active == false'
 gw 1 -q set service hello drain=100ms --wait all
 wait_until 10 all_serve /hello
-exec {download}<>"/dev/tcp/127.0.0.1/${proxy[2]}" # an answer that has begun, and that nobody reads
+exec {download}<>"/dev/tcp/127.0.0.1/${proxy[2]}" # the response has begun, and the client does not read it
 printf 'GET /hello?size=64000000 HTTP/1.1\r\nhost: demo.example\r\n\r\n' >&"$download"
 read -r -t 20 _ <&"$download"
 expect 0 "it is drained" gw 1 health set "$endpoint" drain --reason "once more"
@@ -105,7 +105,7 @@ exec {download}>&-
 expect 0 "and left to its checks again" gw 1 health set "$endpoint" auto
 check "which ends the drain" wait_until 10 all_serve /hello
 
-# Who brings traffic back.
+# Automatic and manual failback.
 failback() { # OF THE CLUSTER, FIELDS OF US
     printf -- '---\napiVersion: gw/v1\nkind: %s\nmetadata: {name: %s}\nspec: {%s}\n' \
         Cluster story "failover: {failback: $1, evacuateAfter: 1s, cleanFor: 0s, damping: {penalty: 0}}" \

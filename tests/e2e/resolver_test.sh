@@ -62,7 +62,7 @@ quiet() { # while it is asked eight times; what a young cluster writes besides m
     wait_until 10 asked_again && [ "$(metric "$resolver" gw_raft_last_index)" = "$written" ] &&
         [ "$(others_asked)" = "$others" ]
 }
-check "the same answer again writes nothing, and nobody else asks" wait_until 30 quiet
+check "an unchanged DNS response writes nothing, and only the resolver node sends queries" wait_until 30 quiet
 
 node_kill "$resolver"
 mapfile -t up < <(for i in 1 2 3; do [ "$i" = "$resolver" ] || echo "$i"; done)

@@ -55,16 +55,16 @@ wanted() { gw "$1" region list -o json 2>/dev/null | jq -r '.regions[] | select(
 wants() { [ "$(wanted "$1")" = "$2" ]; }
 everybody_wants() { wants 1 "$1" && wants 2 "$1" && wants 3 "$1"; }
 
-check "at rest what there is is enough" wait_until 10 everybody_wants 1
+check "an idle region needs one node" wait_until 10 everybody_wants 1
 load_start 1 flood 20000
 begun=$(now_ms)
-check "more than it can take: more are wanted" wait_until 45 everybody_wants 3
+check "overload raises the desired node count" wait_until 45 everybody_wants 3
 note "after $(($(now_ms) - begun)) ms"
 check "as a metric too" [ "$(metric 3 'gw_desired_nodes{region="eu"}')" = 3 ]
 expect 0 "and in the list" gw 2 region list
 says "beside those that are there" '^eu  *active  *100%  *1/1  *3 ' '^us  *active  *100%  *1/1  *1 '
 
-check "and whoever asked for it is called" wait_until 5 grep -aq '"region":"eu","value":"3"' "$dir/heard"
+check "a webhook reports the higher desired node count" wait_until 5 grep -aq '"region":"eu","value":"3"' "$dir/heard"
 
 # One more, by one command and a start.
 weight() { curl -s --max-time 2 "http://127.0.0.1:${health[$1]}/readyz?weight"; }
@@ -84,16 +84,16 @@ check "the doctor finds that neither could be spared" wait_until 10 none_to_spar
 lead=$(leader)
 gw 1 cluster transfer >/dev/null
 changed() { has_leader && [ "$(leader)" != "$lead" ]; }
-check "another leader" wait_until 20 changed
-check "wants the same" wait_until 10 everybody_wants 3
+check "leadership moves to another node" wait_until 20 changed
+check "the desired node count survives the leader change" wait_until 10 everybody_wants 3
 
 check "then all that it is fit for" wait_until 40 weighs 90
 
 load_stop flood >/dev/null
 begun=$(now_ms)
-check "it is quiet again: fewer are wanted" wait_until 60 everybody_wants 1
+check "the desired node count falls when the load ends" wait_until 60 everybody_wants 1
 note "after $(($(now_ms) - begun)) ms"
-check "and told" wait_until 5 grep -aq '"region":"eu","value":"1"' "$dir/heard"
+check "a webhook reports the lower desired node count" wait_until 5 grep -aq '"region":"eu","value":"1"' "$dir/heard"
 
 # One less: drained, which takes it out of DNS and balancers; the rest once clients have gone elsewhere.
 load_start 4 leaving

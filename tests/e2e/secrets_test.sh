@@ -43,7 +43,7 @@ signed site ca DNS:site.example,IP:127.0.0.1
 secret[tls]=$(sed -n 3p site.key)
 secret[admin]=$(gw 2 -q admins create ann --role admin)
 secret[api]=$(gw 2 -q consumers create nina)
-check "a Certificate, and routes that ask who calls" put < <(
+check "a Certificate and routes with authentication are applied" put < <(
     object Certificate site 'chain: {file: site.pem}, key: {file: site.key}'
     object Listener tls "bind: '127.0.0.1:$tls', regions: [eu], tls: {certificates: [site]}"
     object Consumer carl 'basic: {user: carl, scrypt: "$scrypt$ln=10,r=8,p=1$c2FsdHNhbHRzYWx0c2FsdA$IZ8jzfpPfyzD0fc9NyW4XnErzXWViSR0Owu7k1qR6kY"}'
@@ -94,8 +94,8 @@ for form in sealed file; do
     } | put
     check "$form: a key of HS256 is used" gives 200 "/own-$form" --oauth2-bearer "${secret[token-$form]}"
     check "$form: an issuer's authority" wait_until 20 gives 200 "/far-$form" --oauth2-bearer "${secret[rs256]}"
-    check "$form: a list denies who is on it" gives 403 "/list-$form" --interface 127.0.0.2
-    check "$form: and nobody else" gives 200 "/list-$form"
+    check "$form: an address on the deny list gets 403" gives 403 "/list-$form" --interface 127.0.0.2
+    check "$form: an address that is not on the deny list gets 200" gives 200 "/list-$form"
     check "$form: a webhook has its header" wait_until 20 grep -aq "^x-hook: $(cat hook)" heard
     check "$form: and its signature" wait_until 20 is_signed "/$form" "$(cat signing)"
     check "$form: the collector has its header" wait_until 20 grep -aq "^x-otlp: $(cat otlp)" heard
@@ -134,9 +134,9 @@ check "a list that is not there denies all" wait_until 20 answers 403 /lost
 check "without its authority nothing is fetched" logs 'cannot be fetched.*lost.*its ca cannot be read'
 check "nor with another" logs 'cannot be fetched.*other.*certificate'
 expect 8 "no response is made of the node's files" gw 1 apply -f <(object Route page "respond: {body: {nodeFile: $own/ca.pem}}")
-check "nobody is called with its key" logs "node.key' is reserved for the node"
-check "no log is written there" logs "access log not opened.*is reserved for the node"
-check "so its key is whole" cmp "$own/cluster.key" new.key
+check "the key of the node is refused as the key of a Certificate" logs "node.key' is reserved for the node"
+check "the access log is not opened on a reserved file" logs "access log not opened.*is reserved for the node"
+check "the cluster key file is unchanged" cmp "$own/cluster.key" new.key
 
 # ---- the search ----
 planted=$(openssl rand -hex 24)

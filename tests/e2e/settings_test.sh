@@ -34,8 +34,8 @@ settings '' debug
 node_start 1
 
 # Where it is reached.
-check "the socket is where it is said" wait_until 20 is_open
-check "and for whom" [ "$(stat -c %a "${data[1]}/door")" = 600 ]
+check "the admin socket is at the configured path" wait_until 20 is_open
+check "the admin socket has the configured mode" [ "$(stat -c %a "${data[1]}/door")" = 600 ]
 check "health is told at its port" wait_until 10 node_is_up 1
 has_metrics() { curl -sf -o /dev/null --max-time 5 --interface "$1" "http://127.0.0.1:${health[1]}/metrics"; }
 check "metrics are for metricsFrom alone" eval 'has_metrics 127.0.0.2 && ! has_metrics 127.0.0.1'

@@ -42,14 +42,14 @@ dealt_out() {
     done
 }
 check "rates are dealt out" wait_until 30 dealt_out
-is "anybody reads the catalogue" 200 "$plain/api/catalog" -H 'host: shop.example'
-check "and is told what is left of the rate" grep -qi '^ratelimit' head
-is "the cart is nobody's without a token" 401 "$shop/api/cart"
-is "a token of the issuer opens it" 200 "$shop/api/cart" -H "$customer"
-check "and the upstream hears who it is" grep -q '"x-user":"customer-1"' body
+is "the catalogue is served without credentials" 200 "$plain/api/catalog" -H 'host: shop.example'
+check "the catalogue response has RateLimit headers" grep -qi '^ratelimit' head
+is "the cart gets 401 without a token" 401 "$shop/api/cart"
+is "the cart is served with a token of the issuer" 200 "$shop/api/cart" -H "$customer"
+check "the upstream gets the user from the token" grep -q '"x-user":"customer-1"' body
 check "it is one of the old carts" grep -q '"name":"cart-' body
-is "who asks for the canary" 200 "$shop/api/cart" -H "$customer" -H 'x-canary: 1'
-check "gets it" grep -q '"name":"next-eu-1"' body
+is "a request with the canary header is served" 200 "$shop/api/cart" -H "$customer" -H 'x-canary: 1'
+check "the canary serves the request with the canary header" grep -q '"name":"next-eu-1"' body
 is "the cart is not to be had without TLS" 404 "$plain/api/cart" -H 'host: shop.example' -H "$customer"
 is "an order needs a partner's key" 401 "$shop/v1/checkout" -d order=1
 is "a partner orders, over TLS to the upstream" 200 "$shop/v2/checkout" -d order=1 -H "$partner"
@@ -64,8 +64,8 @@ is_limited() {
         -d order=1 -H "$partner" "$shop/v1/checkout?n=[1-60]"
     grep -q '^HTTP/[0-9.]* 429' head
 }
-check "a partner who orders too fast gets 429" wait_until 30 is_limited
-check "and is told why, and when to come again" sh -c 'grep -qi "^gw-reason: rate_limited" head && grep -qi "^retry-after: [1-9]" head'
+check "a partner that orders too fast gets 429" wait_until 30 is_limited
+check "the 429 response has a reason and Retry-After" sh -c 'grep -qi "^gw-reason: rate_limited" head && grep -qi "^retry-after: [1-9]" head'
 
 upstream() { jq -r ".upstreams[] | select(.name == \"$1\").pid" said; }
 metrics() { curl -s --max-time 5 "$(said eu-1 metrics)"; }
@@ -74,7 +74,7 @@ before=$(retries)
 kill -9 "$(upstream cat-eu-1)" "$(upstream cat-eu-2)"
 is "the catalogues nearby die, and the caller does not notice" 200 "$plain/api/catalog" -H 'host: shop.example'
 is_retried() { [ "$(retries)" -gt "$before" ]; }
-check "since his call is tried again elsewhere" wait_until 10 is_retried
+check "the request is retried on another endpoint" wait_until 10 is_retried
 
 canary() { ask "$shop/api/cart$1" -H "$customer" -H 'x-canary: 1' "${@:2}"; }
 is_tripped() { # errors for a single client do not open a quiet breaker

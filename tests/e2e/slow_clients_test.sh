@@ -76,9 +76,9 @@ clients() { # PROTOCOL PORT HEADS BODIES READERS
         "$GW_BIN/../tests/lib/slow" $kind "${count[$kind]}" "127.0.0.1:$2" 127.0.0.2 demo.example "$path" "$protocol" >"slow-$kind.json" 2>&1 &
         slow+=($!)
     done
-    check "$protocol: heads that never end are ended" wait_until 90 was_limited header_timeout "$3"
-    check "$protocol: answers nobody reads are" wait_until 90 was_limited write_stall $(($5 / 2))
-    check "$protocol: bodies a byte at a time are" wait_until 90 was_limited body_rate $(($4 / 4))
+    check "$protocol: incomplete request headers time out" wait_until 90 was_limited header_timeout "$3"
+    check "$protocol: responses that the client does not read time out" wait_until 90 was_limited write_stall $(($5 / 2))
+    check "$protocol: request bodies below the minimum rate are aborted" wait_until 90 was_limited body_rate $(($4 / 4))
     note "$protocol: resident $memory KiB before, $(resident) KiB among $(($3 + $4 + $5)) slow clients; $(buffers gw_buffer_bytes) bytes in buffers, $(buffers gw_buffer_limit_bytes) at most"
     check "$protocol: buffers stay within their share of memory" within_limit
     answer=$(load_stop "good_$protocol")
@@ -93,5 +93,5 @@ clients http "${proxy[1]}" 200 200 24
 clients https "$secure" 100 100 24
 clients h2 "$secure" 100 100 24
 took_the_lane() { [ "$(metric 1 gw_slow_lane_total)" -gt 0 ]; }
-check "who dripped was read in the slow lane" wait_until 10 took_the_lane
+check "slow clients are read in the slow lane" wait_until 10 took_the_lane
 tap_end

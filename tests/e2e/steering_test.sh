@@ -94,10 +94,10 @@ everybody() { # from each node, the nearest first, then its failover list; newco
 }
 check "each node names all of them, the nearest first" wait_until 30 everybody
 near_us() { [[ $(named 3 subnet=10.2.7.0/24) == 2?? ]]; }
-check "a client's subnet counts, not who asks for it" wait_until 10 near_us
+check "the client subnet takes precedence over the address of the resolver" wait_until 10 near_us
 ask 1 gw.test A subnet=10.2.7.0/24 >out
 : >err
-says "the answer says for whom it is" '^subnet 10\.2\.7\.0/24/16$' '^gw\.test 10 A 127\.0\.1\.2$'
+says "the response has the client subnet and its scope" '^subnet 10\.2\.7\.0/24/16$' '^gw\.test 10 A 127\.0\.1\.2$'
 ask 2 _http._tcp.gw.test SRV tcp >out
 says "a listener is a service, with the ports of each node" "SRV 0 [0-9]+ ${proxy[1]} eu-1.gw.test" "${proxy[2]} us-1.gw.test"
 ask 2 ap-1.gw.test A >out
@@ -127,10 +127,10 @@ check "until it is restored" wait_until 10 opened
 old=${pid[1]}
 kill -USR2 "$old"
 taken_over() { [ "$(cat "${data[1]}/lock")" != "$old" ] && node_is_up 1; }
-check "a program started anew takes over" wait_until 20 taken_over
+check "a new process takes over after SIGUSR2" wait_until 20 taken_over
 # Its first moments are busy. A newly joined node would have only part of its weight for half a
 # minute.
-check "and goes on with all of its load" wait_until 5 full
+check "the new process keeps the full weight" wait_until 5 full
 check "and answers" wait_until 10 names 1 3
 pid[1]=$(cat "${data[1]}/lock")
 
@@ -167,11 +167,11 @@ kill -HUP "${pid[3]}"
 check "a weight puts it back" wait_until 40 names 1 3
 
 expect 0 "a node becomes a witness" gw 1 cluster role ap-1 witness
-check "a witness is named to nobody" wait_until 10 never_names 3 1 2
+check "a witness appears in no DNS response" wait_until 10 never_names 3 1 2
 silent() { ! ask 3 gw.test A tries=1 >/dev/null; }
-check "and answers nobody" wait_until 10 silent
-expect 0 "and a node again" gw 1 cluster role ap-1 auto
-check "which answers" wait_until 20 ask 3 gw.test A
+check "a witness does not answer DNS queries" wait_until 10 silent
+expect 0 "the witness gets the role auto again" gw 1 cluster role ap-1 auto
+check "the former witness answers DNS queries" wait_until 20 ask 3 gw.test A
 gw 1 cluster remove us-1 --yes >/dev/null 2>&1
 check "a removed node is named no more" wait_until 5 never_names 2 1 3
 check "its name is gone" test "$(ask 1 us-1.gw.test A | head -n 1)" = NXDOMAIN

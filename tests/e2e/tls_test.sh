@@ -74,7 +74,7 @@ check "by TLS 1.2" test "$(https /there --tls-max 1.2)" = there
 check "by TLS 1.3" test "$(https /there --tlsv1.3)" = there
 check "the scheme is known" grep -q https <(https /who -o /dev/null -w '%{redirect_url}')
 check "a client certificate is known" grep -q 'CN%3Dann$' <(https /who -o /dev/null -w '%{redirect_url}' --cert "$dir/ann.pem" --key "$dir/ann.key")
-check "one that nobody vouches for is refused" bash -c "! curl -sf --max-time 5 --resolve a.example.com:$front:127.0.0.1 --cacert $dir/a.pem --cert $dir/bob.pem --key $dir/bob.key https://a.example.com:$front/there"
+check "an untrusted client certificate is refused" bash -c "! curl -sf --max-time 5 --resolve a.example.com:$front:127.0.0.1 --cacert $dir/a.pem --cert $dir/bob.pem --key $dir/bob.key https://a.example.com:$front/there"
 check "a host that the connection was not for is misdirected" test \
     "$(https /there -o /dev/null -w '%{http_code}' -H 'Host: b.example.com' --http1.1)" = 421
 for version in 1_2 1_3; do
@@ -90,7 +90,7 @@ write bob
 expect 0 "another authority is applied" gw 1 apply -f "$dir/tls.yaml"
 bad() { https /there -o /dev/null -D - | grep -qi '^gw-reason: upstream_tls'; }
 wait_until 10 bad || true
-check "an upstream that nobody vouches for is not called" bad
+check "an upstream with an untrusted certificate fails with upstream_tls" bad
 
 # What of an upstream's certificate is checked; an upstream that knows no other names, speaks 1.3 alone, gives no tickets.
 write a
@@ -145,7 +145,7 @@ rm -f "$dir/session"
 printf 'GET / HTTP/1.1\r\nHost: a.example.com\r\nConnection: close\r\n\r\n' | at_strict -sess_out "$dir/session" -ign_eof >"$dir/out"
 check "an answer comes without a ticket" test "$(grep -c '^strict' "$dir/out") $([ -s "$dir/session" ] && echo ticket)" = "1 "
 
-# An upstream that asks who calls; authorities sealed for git, of a listener and of a service.
+# An upstream that requires a client certificate; sealed CAs for a listener and for a service.
 seal() { gw 1 seal "$dir/$1"; }
 asking=$(ports 1)
 sealed_ann=$(seal ann.pem)
@@ -189,11 +189,11 @@ expect 0 "authorities are applied sealed" gw 1 apply -f "$dir/asks.yaml"
 expect 0 "and again" gw 1 apply -f "$dir/asks.yaml"
 says "nothing has changed" 'listener/asking unchanged' 'service/asking unchanged'
 asked() { [ "$(https /asks)" = asked ]; }
-check "who shows its certificate is served by an upstream that asks" wait_until 10 asked
+check "an upstream that requires a client certificate accepts the configured one" wait_until 10 asked
 asks bob
 expect 0 "another certificate is to be shown" gw 1 apply -f "$dir/asks.yaml"
 refused() { https /asks -o /dev/null -D - | grep -qi '^gw-reason: upstream_tls'; }
-check "who shows a wrong one is told so" wait_until 10 refused
+check "a client certificate that the upstream rejects gives upstream_tls" wait_until 10 refused
 asks ann
 gw 1 apply -f "$dir/asks.yaml" >/dev/null
 wait_until 10 asked

@@ -11,7 +11,7 @@ cd "$dir" || exit 1
 upstream_start hello
 cluster_start 1 || exit 1
 mapfile -t spare < <(ports 3)
-port=${spare[2]} # nobody is at the others
+port=${spare[2]} # nothing listens on the other ports
 collector_start() {
     tool_start hear "$port" "$dir/heard"
     hear_pid=$!
@@ -105,7 +105,7 @@ check "and say the how manieth they are, and what came of them" is_true '[.[1:][
 
 # Whose word counts.
 fetch 1 /hello -H "traceparent: 00-$trace-$parent-00" >body
-check "who is not traced stays so" [ "$(seen traceparent | cut -d- -f1,2,4)" = "00-$trace-00" ]
+check "an unsampled trace stays unsampled" [ "$(seen traceparent | cut -d- -f1,2,4)" = "00-$trace-00" ]
 fetch 1 /hello -H "traceparent: 00-${trace^^}-$parent-01" -H 'tracestate: a=1' >body
 check "what is not to the letter begins a new trace" eval '[ -z "$(seen tracestate)" ] && seen traceparent | grep -qvi $trace'
 fetch 1 /quiet >body
@@ -143,7 +143,7 @@ kill $hear_pid
 wait $hear_pid 2>/dev/null
 served=$(metric 1 gw_access_log_lost_lines_total)
 goes_on() { [ "$(metric 1 gw_access_log_lost_lines_total)" -gt $((served + 1000)) ]; }
-check "the same with nobody there" wait_until 20 goes_on
+check "lost log lines are still counted after the receiver exits" wait_until 20 goes_on
 load_stop broken >load.json
 check "no request was harmed" is_true '.failures == 0 and .requests > 1000' load.json
 dropped_more() { [ "$(metric 1 gw_webhook_events_dropped_total)" -ge 2 ]; }

@@ -47,8 +47,8 @@ load_start 2 a
 node_stop 1
 with "$new" node_start 1
 check "a node of this version takes part" wait_until 20 healthy 1
-expect 0 "who is where is told" gw 1 cluster upgrade status
-says "with what waits" '^stored format +1$' '^finalize +to format 7: messages in the history.*; breakers' '^not yet +.*of an older version: us-1, ap-1' '^us-1 +(leader|follower) +[0-9.]+ +2 +1$'
+expect 0 "upgrade status works in a mixed cluster" gw 1 cluster upgrade status
+says "upgrade status shows the versions and what blocks finalizing" '^stored format +1$' '^finalize +to format 7: messages in the history.*; breakers' '^not yet +.*of an older version: us-1, ap-1' '^us-1 +(leader|follower) +[0-9.]+ +2 +1$'
 upgrade 1 >"$dir/status"
 check "as JSON, every key there" is_true 'keys == ["brings","changed","finalized","members","revision","stale","storedFormat","targetFormat","why"]' "$dir/status"
 check "of members too" is_true '[.members[] | keys] | unique == [["format","id","name","protocol","state","version"]]' "$dir/status"
@@ -57,8 +57,8 @@ says "and says which" 'us-1, ap-1' '^next: '
 route mixed /hello/mixed >"$dir/mixed.yaml"
 expect 0 "writes go on in the mixed cluster" gw 1 apply -f "$dir/mixed.yaml" -m "a reason" --wait all
 says "but for what is new" 'message is not kept'
-expect 0 "whoever they go by" gw 2 apply -f "$dir/mixed.yaml" --wait all
-check "and arrive everywhere" wait_until 10 in_sync 1 2 3
+expect 0 "a write through an older node succeeds" gw 2 apply -f "$dir/mixed.yaml" --wait all
+check "writes reach every node of the mixed cluster" wait_until 10 in_sync 1 2 3
 gw 1 cluster transfer "${name[1]}" >/dev/null
 check "also when the newer one leads" wait_until 10 leads 1
 route mixed /hello/mixed2 >"$dir/mixed.yaml"

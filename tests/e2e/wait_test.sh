@@ -10,8 +10,8 @@ cluster_start 4 || exit 1 # eu-1 us-1 ap-1 eu-2: the fourth is a stand-by
 expect 0 "a change that every live node serves" gw 2 apply -f <(basic) --wait all
 says "is on all of them" '^revision [0-9]+, on 4 of 4 nodes in '
 check "at once" all_serve /hello
-expect 2 "an unknown whom" gw 1 apply -f <(route a /a) --wait world
-says "says what there is" 'quorum, region or all' '^next: '
+expect 2 "an unknown --wait value is bad usage" gw 1 apply -f <(route a /a) --wait world
+says "the error lists the valid --wait values" 'quorum, region or all' '^next: '
 expect 0 "region, at a node of another region" gw 3 apply -f <(route a /a) --wait region
 
 # eu-2 stalls: a client that waits for its region is told, and other clients are not delayed.

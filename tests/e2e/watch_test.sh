@@ -46,9 +46,9 @@ check "each event has every key" is_true -s --arg r "$first" 'all((keys == ["act
     and (.revision | tonumber) > ($r | tonumber))' "$dir/now"
 check "what was made, in order" is_true -s '[.[] | .action + " " + .kind + "/" + .name] ==
     ["created Route/a","created Route/b","changed Route/a","created Route/c","deleted Route/a"]' "$dir/now"
-check "with who and why" is_true -s '.[0] | .by == "socket" and .message == "a route for Ann"' "$dir/now"
-check "with the resource as get prints it" is_true -s --argjson b "$(gw 1 get route b -o json)" '.[1].resource == $b' "$dir/now"
-check "and none where it is deleted" is_true -s '.[4].resource == null' "$dir/now"
+check "a watch event has the actor and the message" is_true -s '.[0] | .by == "socket" and .message == "a route for Ann"' "$dir/now"
+check "a watch event has the resource as get prints it" is_true -s --argjson b "$(gw 1 get route b -o json)" '.[1].resource == $b' "$dir/now"
+check "a watch event for a deletion has no resource" is_true -s '.[4].resource == null' "$dir/now"
 check "since 0 is all there was" is_true -s '[.[] | .name] == ["hello","a","b","a","c","a"] and all(.kind == "Route")' "$dir/routes"
 check "a line each for people" wait_until 5 grep -qx "$last route/a deleted" "$dir/lines"
 check "of every kind" grep -qx "$first service/hello created" "$dir/lines"

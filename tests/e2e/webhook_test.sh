@@ -54,7 +54,7 @@ hook second '"*"' | expect 0 "another one, for all events" gw 2 apply -f -
 begun=$(now_ms)
 gw 1 region restore us --force >/dev/null
 for i in 1 2 3 4 5 6; do gw 1 -q apply -f - < <(route "r$i" "/r$i") || not_ok "a write while it hangs"; done
-check "a receiver that hangs holds up nobody" all_serve /hello
+check "every node serves while a webhook receiver hangs" all_serve /hello
 note "six writes in $(($(now_ms) - begun)) ms"
 lead=$(leader)
 retried() { [ "$(metric "$lead" gw_webhook_retries_total)" -gt 0 ]; }

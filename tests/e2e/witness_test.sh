@@ -16,7 +16,7 @@ object Cluster story '{failover: {mode: auto, evacuateAfter: 1h}, dns: {zone: gw
 expect 8 "voters in two regions may not fail over by themselves" gw 1 apply -f auto.yaml
 says "until there is a witness" 'join a witness at a third site'
 gw 1 doctor >out 2>err
-says "whom the doctor misses" 'two regions and no witness'
+says "doctor reports the missing witness" 'two regions and no witness'
 
 dns=127.0.0.1:$(ports 1)
 nodes_kill 2 3

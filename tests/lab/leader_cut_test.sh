@@ -29,16 +29,16 @@ check "and all hold the same" wait_until 20 in_sync 1 2 3
 # The leader can send but not receive.
 deaf=$(leader)
 lab oneway "$(others "$deaf" | sed 's/^/n/' | paste -sd,)" "n$deaf"
-check "a leader that hears nobody gives way" wait_until 15 another_leads "$deaf"
-check "and the others take a write" wait_until 10 applied "$now" fourth
+check "a leader that cannot receive is replaced" wait_until 15 another_leads "$deaf"
+check "the other nodes accept a write while the old leader cannot receive" wait_until 10 applied "$now" fourth
 lab heal
 check "all hold the same again" wait_until 20 in_sync 1 2 3
 
 # The leader can receive but not send.
 mute=$(leader)
 lab oneway "n$mute" "$(others "$mute" | sed 's/^/n/' | paste -sd,)"
-check "a leader whom nobody hears is replaced" wait_until 15 another_leads "$mute"
-check "and the others take a write too" wait_until 10 applied "$now" fifth
+check "a leader that cannot send is replaced" wait_until 15 another_leads "$mute"
+check "the other nodes accept a write while the old leader cannot send" wait_until 10 applied "$now" fifth
 lab heal
 check "all hold the same in the end" wait_until 20 in_sync 1 2 3
 tap_end

@@ -21,13 +21,13 @@ stretched() { says_log "$1" '"election_ms":9[0-9][0-9],"round_trip_ms":15[0-9]';
 for i in 1 2 3; do check "node $i stretches its elections, and says so" wait_until 20 stretched "$i"; done
 before=$(term 1)
 pause 10
-check "then nobody is elected any more" [ "$(term 1)" = "$before" ]
+check "no election occurs once the timeouts are stretched" [ "$(term 1)" = "$before" ]
 expect 0 "profile wan is applied" gw 1 apply --timeout 20s -f <(printf 'apiVersion: gw/v1\nkind: Cluster\nmetadata: {name: story}\nspec: {raft: {profile: wan}}\n')
 wide() { says_log "$1" '"heartbeat_ms":15[0-9],"election_ms":2[23][0-9][0-9],"round_trip_ms":15[0-9]'; }
 for i in 1 2 3; do check "node $i goes by the round trip at once" wait_until 20 wide "$i"; done
 before=$(term 1)
 pause 10
-check "and nobody is elected" [ "$(term 1)" = "$before" ]
+check "no election occurs with the profile wan" [ "$(term 1)" = "$before" ]
 expect 0 "writes go on" gw 1 apply --timeout 20s -f <(route far /far)
 killed=$(now_ms)
 old=$(leader)

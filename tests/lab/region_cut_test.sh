@@ -41,8 +41,8 @@ started=$(now_ms)
 route never /never >"$dir/never.yaml"
 expect 6 "a write in the lost region is refused" gw $lost apply -f "$dir/never.yaml"
 within "the refusal comes within 3 s" 3000 $(($(now_ms) - started)) ms
-says "and says who is missing" 'no quorum: [0-9] of [0-9] voters reachable'
-expect 6 "so it is at the other node there" gw $other --timeout 5s apply -f "$dir/never.yaml"
+says "the error gives the number of reachable voters" 'no quorum: [0-9] of [0-9] voters reachable'
+expect 6 "a write at the other node of the lost region is refused" gw $other --timeout 5s apply -f "$dir/never.yaml"
 expect 6 "a read there is refused rather than stale" gw $lost get route hello
 expect 0 "a stale read is answered" gw $lost --stale get route hello
 expect 3 "its status is degraded, or worse" gw $lost cluster status

@@ -165,7 +165,7 @@ for i in 1 2 3; do
     check "cut $i: it is heard again" wait_until 30 explained '.evidence.cleanMs > 0'
 done
 gw 3 -q set cluster story spec.failover.cleanFor=5s || not_ok "it may come back sooner"
-check "a link that flaps moves nobody for long" wait_until 60 is 3 eu active
+check "a region becomes active again after its link stops flapping" wait_until 60 is 3 eu active
 roam_stop flaps
 check "it is evacuated once" [ $(($(changes) - before)) = 3 ] # out, recovering, active
 within "time until its clients are served" 5000 "$(worst_ms flaps "$flapped")" ms
@@ -190,7 +190,7 @@ within "time until its clients are served" 5000 "$(worst_ms pauses "$paused")" m
 roam_start mute
 cut=$(wall_ms)
 lab oneway n1,n2 rest,c1,c2,c3
-check "a region that nobody hears is evacuated" wait_until 60 is 3 eu evacuated
+check "a region that cannot send is evacuated" wait_until 60 is 3 eu evacuated
 healed=$(wall_ms)
 note "time to that: $((healed - cut)) ms"
 lab heal

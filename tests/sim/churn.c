@@ -12,7 +12,7 @@
 #define MEMBERSHIP_PLAN_MS 100
 #define FRESH_US           1500000
 #define PATIENCE_US        1200000
-#define WISH_US            15000000 /* who cannot lose its vote by then stays */
+#define WISH_US            15000000 /* a voter not demoted by then stays */
 #define TOKEN              SLICE("token")
 
 static const char secret_hash[TOKEN_HASH_SIZE] = "a hash";
@@ -72,8 +72,8 @@ static const struct membership_plan_node *record_of(const struct sim_node *node,
     return NULL;
 }
 
-/* As at every link of the product: who has no record, and is none this node may not
- * have heard of yet. */
+/* As on the product's links, a peer without a node record is refused, unless its record may
+ * not have reached this node yet. */
 bool churn_refuses(struct sim_node *node, uint64_t id)
 {
     return node->record_count > 0 && id <= node->records_visible &&

@@ -4,7 +4,7 @@
 
 #include <raft.h>
 
-/* The machine a fault means: who leads, or the next one in use from its slot on. */
+/* The target of a fault: the leader, or the first node in use from `slot` on. */
 static struct sim_node *victim(struct sim *sim, int slot)
 {
     struct sim_node *leader = sim_leader(sim);

@@ -395,7 +395,7 @@ static void tell_leader(struct health_node *health)
         tell(health, node->view.leader, items, count);
 }
 
-/* ---- who leads judges ---- */
+/* ---- decisions of the leader ---- */
 
 void health_propose(struct health_node *health, enum health_proposal what,
                     const struct buffer *command)

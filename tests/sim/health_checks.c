@@ -142,8 +142,8 @@ static unsigned least_failures(int number)
     return health_rules.trip.has_default_run ? 3 : health_rules.min_requests / 5;
 }
 
-/* Who says bad is of the region, and saw as many calls fail as the rule wants, in this
- * state: or a check fails, or it lies. */
+/* A node that votes bad must be in the region. It must also have seen as many failures in
+ * this state as the rule requires, unless its health check fails or it lies. */
 static void check_vote(struct sim *sim, int number, const struct node_vote *vote)
 {
     const struct health_key *truth = &sim->upstreams->keys[number];
@@ -293,7 +293,7 @@ static void check_change(struct sim *sim, int number, const struct breaker *afte
         if (before->state == BREAKER_OPEN && service < HEALTH_SERVICES &&
             !upstreams_has_checks(sim, service) &&
             is_late(sim, sim->upstreams->called_us[service][number % HEALTH_REGIONS]))
-            sim_violation(sim, "%.*s is probed though nobody calls it", SLICE_ARG(key));
+            sim_violation(sim, "%.*s is probed though it gets no requests", SLICE_ARG(key));
     }
     sim->counts.closings += after->state == BREAKER_CLOSED;
     begin_state(sim, truth);

@@ -95,7 +95,7 @@ static void on_dump_wanted(void *owner, uint64_t to)
 
     if (peer == NULL)
         return;
-    dump_source_close(node->dumps[peer->slot]); /* of who was in that slot before */
+    dump_source_close(node->dumps[peer->slot]); /* of the slot's previous node */
     if (dump_source_open(&options, &node->dumps[peer->slot], &err) != GW_OK)
         sim_violation(sim, "n%d cannot build a dump: %s", node->slot, err.text);
     sim->counts.dumps++;
@@ -126,7 +126,7 @@ static void on_dump_read(void *owner, uint64_t to, uint64_t number)
                                            .life = node->dump_lives[peer->slot]});
 }
 
-/* Also for who has gone from the cluster meanwhile: by its slot as it was then. */
+/* Also handles a peer that has left the cluster since, by the slot that it had. */
 static void on_dump_over(void *owner, uint64_t to)
 {
     struct sim_node *node = owner, *peer = sim_node_of(node->sim, to);

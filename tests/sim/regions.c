@@ -86,7 +86,7 @@ static void look(struct health_node *health, const struct regions *regions,
     const uint64_t now_ms = node_now_ms(node) + 1;
 
     *ret_act = (struct region_act){.rules = rules};
-    /* Of two regions' votes neither can tell who is gone. */
+    /* With two regions, the votes cannot show which one is lost. */
     ret_act->rules.is_auto = node->sim->schedule->regions > 2;
     for (int i = 0; i < (int)node->sim->schedule->regions; i++) {
         bool has_nodes = false;
@@ -137,7 +137,7 @@ static void check_served(struct sim_node *node, const struct regions *regions,
             act->observations[i].is_well && !(may_be_restarting && is_ordered_out(region));
     }
     if (act->observation_count == 0)
-        return; /* it has not read yet who there is */
+        return; /* the node has not read the member list yet */
     if (active == 0)
         sim_violation(node->sim, "no region is active");
     else if (well > 0 && serving_well == 0)

@@ -302,7 +302,8 @@ static void call_once(struct health_node *health, int service, uint64_t client)
     observer_hear(health->observer, &news, &time);
 }
 
-/* No call has taken it. At nothing (-1), or too late for anybody, it says nothing. */
+/* Runs a probe that no request has taken as a health check. The probe is void if it has no
+ * endpoint (-1) or its deadline has passed. */
 static void probe_by_check(struct health_node *health, int name, int endpoint)
 {
     struct sim_node *node = health->node;

@@ -142,7 +142,7 @@ static void bodies_get_the_answer_of_the_table_however_they_come(void **state)
     }
 }
 
-static void trailers_are_given_to_who_asks_for_them(void **state)
+static void trailers_are_returned_when_the_caller_enables_them(void **state)
 {
     static const char text[] = "1\r\nx\r\n0\r\nA: b\r\nC:\r\n\r\nGET /";
     (void)state;
@@ -240,7 +240,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_size_is_announced_once_its_line_is_complete),
         cmocka_unit_test(bodies_get_the_answer_of_the_table_however_they_come),
-        cmocka_unit_test(trailers_are_given_to_who_asks_for_them),
+        cmocka_unit_test(trailers_are_returned_when_the_caller_enables_them),
         cmocka_unit_test(extensions_and_trailers_are_bounded),
         cmocka_unit_test(an_error_stays_an_error),
         cmocka_unit_test(heads_that_are_written_are_read_back),

@@ -102,7 +102,7 @@ static void what_is_broken_is_refused(void **state)
         SLICE(BINARY "\x22\x11\0\14" IP4_BODY), /* no such command */
         SLICE(BINARY "\x21\x11\0\13" IP4_BODY), /* too short for its family */
         SLICE(BINARY "\x21\x21\0\14" IP4_BODY),
-        SLICE(BINARY "\x21\x11\xff\xff"), /* more than anybody sends */
+        SLICE(BINARY "\x21\x11\xff\xff"), /* longer than any real header */
         SLICE("\r\n\r\n\r"),
     };
     (void)state;

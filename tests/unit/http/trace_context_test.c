@@ -92,7 +92,7 @@ static void the_id_decides_alike_everywhere(void **state)
         uint64_t chance = (UINT64_C(1) << 56) / 10000 * i;
         bool is_in = trace_randomness_is_within(chance, 500);
         in += is_in;
-        /* Who is within a small share is within each larger one. */
+        /* A trace sampled at a small share is sampled at every larger one. */
         assert_true(!is_in || trace_randomness_is_within(chance, 600));
     }
     assert_in_range(in, 499, 501);

@@ -124,7 +124,7 @@ static void no_algorithm_is_none(void **state)
         JWT_BAD_SIGNATURE);
 }
 
-/* CVE-2015-9235: everybody has the public key. */
+/* CVE-2015-9235: a public key must not be accepted as an HMAC secret. */
 static void a_public_key_is_no_secret(void **state)
 {
     BIO *bio = BIO_new(BIO_s_mem());

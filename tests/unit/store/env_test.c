@@ -93,7 +93,7 @@ static void small_things_put_again_and_again_are_what_they_came_to(void **state)
     assert_int_equal(txn_put(txn, ENV_META, SLICE("b"), slice_of(long_value, 100)), GW_OK);
     assert_int_equal(txn_delete(txn, ENV_META, SLICE("c")), GW_OK);
     assert_int_equal(txn_get(txn, ENV_META, SLICE("c"), &value), GW_NOT_FOUND);
-    /* Who walks or counts sees them. */
+    /* Cursors and counts see these changes. */
     assert_int_equal(txn_count(txn, ENV_META, &count), GW_OK);
     assert_int_equal(count, before + 7);
     assert_int_equal(cursor_open(txn, ENV_META, SLICE("a"), &cursor), GW_OK);
@@ -151,7 +151,7 @@ static void cursors_walk_in_order_and_ranges_go(void **state)
     scratch_deinit(&s);
 }
 
-static void a_second_opener_is_told_who_has_it(void **state)
+static void a_second_open_fails_with_the_pid_of_the_lock_holder(void **state)
 {
     struct scratch s;
     struct env *second = NULL;
@@ -626,7 +626,7 @@ int main(void)
         cmocka_unit_test(an_aborted_write_left_nothing),
         cmocka_unit_test(small_things_put_again_and_again_are_what_they_came_to),
         cmocka_unit_test(cursors_walk_in_order_and_ranges_go),
-        cmocka_unit_test(a_second_opener_is_told_who_has_it),
+        cmocka_unit_test(a_second_open_fails_with_the_pid_of_the_lock_holder),
         cmocka_unit_test(an_absent_directory_is_not_found),
         cmocka_unit_test(another_clusters_directory_is_foreign_and_a_newer_one_newer),
         cmocka_unit_test(a_full_map_is_an_error_not_a_crash),

@@ -258,7 +258,7 @@ static void a_configuration_entry_lingers_no_longer_than_that(void **state)
     f_deinit(&f);
 }
 
-static void nobody_is_woken_for_nothing(void **state)
+static void the_loop_is_woken_only_when_a_job_completes(void **state)
 {
     struct fixture f;
     struct store_job append = append_job(two_entries, 2, 1);
@@ -551,7 +551,7 @@ int main(void)
         cmocka_unit_test(a_configuration_entry_is_visible_at_once),
         cmocka_unit_test(a_configuration_entry_lingers_for_an_append_to_ride_on),
         cmocka_unit_test(a_configuration_entry_lingers_no_longer_than_that),
-        cmocka_unit_test(nobody_is_woken_for_nothing),
+        cmocka_unit_test(the_loop_is_woken_only_when_a_job_completes),
         cmocka_unit_test(a_snapshot_job_needs_no_flush_of_its_own),
         cmocka_unit_test(a_start_begins_where_the_state_ends),
         cmocka_unit_test(an_entry_within_the_state_is_not_applied_again),

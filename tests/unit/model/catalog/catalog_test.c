@@ -208,7 +208,7 @@ static void endpoints_need_a_region_once_two_exist(void **state)
         has_problem(&diagnostics, "required", "Service/s endpoint a: region is required"));
 }
 
-static void deleting_what_is_referred_to_names_who_refers(void **state)
+static void deleting_a_referenced_object_names_the_referrer(void **state)
 {
     (void)state;
     add(SERVICE OBJECT("Route", "r", "{service: cart}"));
@@ -640,7 +640,7 @@ int main(void)
         TEST(what_did_not_decode_is_not_also_missing),
         TEST(any_region_will_do_while_no_region_exists),
         TEST(endpoints_need_a_region_once_two_exist),
-        TEST(deleting_what_is_referred_to_names_who_refers),
+        TEST(deleting_a_referenced_object_names_the_referrer),
         TEST(new_regions_are_checked_though_something_is_deleted),
         TEST(a_region_that_goes_while_another_comes_is_told_of_once),
         TEST(deleting_what_is_not_there_is_an_error),

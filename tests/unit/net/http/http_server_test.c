@@ -389,7 +389,7 @@ static size_t larger_for_some(const struct http_server_request *call, void *owne
     return slice_equal(call->path, SLICE("/known")) ? 2000 : 1000;
 }
 
-static void who_sends_a_larger_body_is_asked_for_before_it_is_read(void **state)
+static void the_limit_for_a_large_body_is_looked_up_before_it_is_read(void **state)
 {
     char text[4000];
     int size;
@@ -683,7 +683,7 @@ int main(void)
         CASE(errors_are_problem_documents),
         CASE(malformed_requests_are_answered_and_the_connection_closed),
         CASE(a_body_or_a_head_over_the_limit_is_refused),
-        CASE(who_sends_a_larger_body_is_asked_for_before_it_is_read),
+        CASE(the_limit_for_a_large_body_is_looked_up_before_it_is_read),
         CASE(expect_continue_is_answered_before_the_body),
         CASE(answers_in_pieces_are_chunked),
         CASE(to_http_1_0_the_end_of_the_connection_ends_the_answer),

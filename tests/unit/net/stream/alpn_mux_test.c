@@ -78,7 +78,7 @@ static void pair(int *ret_client, int *ret_server)
     *ret_server = both[1];
 }
 
-static void who_relays_is_known_and_nothing_is_taken(void **state)
+static void a_relay_hello_is_recognised_without_consuming_bytes(void **state)
 {
     char hello[4096], back[4096];
     size_t size = hello_of(TLS_RELAY, hello, sizeof hello);
@@ -121,7 +121,7 @@ static void others_go_on_at_once(void **state)
 }
 
 /* Its socket stays readable for good, and the loop would turn as fast as it can. */
-static void who_hangs_up_half_way_is_not_waited_for(void **state)
+static void a_client_that_closes_mid_hello_is_passed_on_at_once(void **state)
 {
     char hello[4096];
     int client, server;
@@ -142,7 +142,7 @@ static void who_hangs_up_half_way_is_not_waited_for(void **state)
     close(told.fd);
 }
 
-static void who_says_nothing_or_nonsense_is_for_others_to_judge(void **state)
+static void excess_and_non_tls_connections_are_passed_on_as_unmatched(void **state)
 {
     int clients[ALPN_MUX_MAX + 2], server;
 
@@ -165,13 +165,13 @@ static void who_says_nothing_or_nonsense_is_for_others_to_judge(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(who_relays_is_known_and_nothing_is_taken, setup,
-                                        teardown),
-        cmocka_unit_test_setup_teardown(others_go_on_at_once, setup, teardown),
-        cmocka_unit_test_setup_teardown(who_hangs_up_half_way_is_not_waited_for, setup,
-                                        teardown),
-        cmocka_unit_test_setup_teardown(who_says_nothing_or_nonsense_is_for_others_to_judge,
+        cmocka_unit_test_setup_teardown(a_relay_hello_is_recognised_without_consuming_bytes,
                                         setup, teardown),
+        cmocka_unit_test_setup_teardown(others_go_on_at_once, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_client_that_closes_mid_hello_is_passed_on_at_once,
+                                        setup, teardown),
+        cmocka_unit_test_setup_teardown(
+            excess_and_non_tls_connections_are_passed_on_as_unmatched, setup, teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -298,7 +298,7 @@ static struct tls_context *admin_client(X509 *certificate, EVP_PKEY *key)
 }
 
 /* Authorization is checked for each request, not in the handshake. */
-static void whoever_the_ca_knows_is_heard_on_the_admin_port(void **state)
+static void the_admin_port_accepts_any_certificate_from_the_ca(void **state)
 {
     struct tls_expect expect = {.kind = IDENTITY_NODE, .hostname = "localhost"};
     (void)state;
@@ -715,7 +715,7 @@ int main(void)
         CASE(a_peer_of_another_ca_is_refused),
         CASE(a_server_of_another_ca_is_refused),
         CASE(an_admin_is_refused_on_the_peer_port),
-        CASE(whoever_the_ca_knows_is_heard_on_the_admin_port),
+        CASE(the_admin_port_accepts_any_certificate_from_the_ca),
         CASE(another_ca_is_refused_on_the_admin_port),
         CASE(an_admin_is_served_on_the_admin_port),
         CASE(a_certificate_of_the_same_ca_but_another_cluster_is_refused),

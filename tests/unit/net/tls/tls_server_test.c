@@ -354,7 +354,7 @@ static uint64_t simulated(void)
     return clock_ms;
 }
 
-static void who_resumes_can_resume_again(void **state)
+static void a_resumed_session_can_be_resumed_again(void **state)
 {
     struct made a;
 
@@ -598,7 +598,7 @@ int main(void)
         cmocka_unit_test(old_clients_get_in_where_that_is_wished_and_no_weaker_ones),
         cmocka_unit_test(a_listener_says_which_versions_it_speaks),
         cmocka_unit_test(protocols_go_by_the_listeners_order),
-        cmocka_unit_test(who_resumes_can_resume_again),
+        cmocka_unit_test(a_resumed_session_can_be_resumed_again),
         cmocka_unit_test(a_ticket_of_one_node_is_good_at_another_for_a_period_more),
         cmocka_unit_test(tickets_of_a_listener_without_client_certificates_are_no_way_in),
         cmocka_unit_test(a_session_outlives_what_it_came_from),

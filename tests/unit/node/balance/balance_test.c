@@ -127,7 +127,7 @@ static void weights_count_where_cost_does(void **state)
             endpoint_live_begin(&scene.lives[i]);
             endpoint_live_end(&scene.lives[i], SECOND, 2000, DECAY);
         }
-        /* Who is called less often is not thought faster for that, nor for fewer peaks. */
+        /* Fewer requests or fewer latency peaks do not make an endpoint look faster. */
         endpoint_live_begin(&scene.lives[0]);
         endpoint_live_end(&scene.lives[0], 9 * SECOND, 3500, DECAY);
         scene.call.now_us = 9 * SECOND;
@@ -439,7 +439,7 @@ static void an_unknown_endpoint_does_not_get_everything(void **state)
     scene_end(&scene);
 }
 
-static void nobody_is_tried_twice_and_the_health_state_is_obeyed(void **state)
+static void no_endpoint_is_tried_twice_and_the_health_state_is_obeyed(void **state)
 {
     (void)state;
     static const enum balance methods[] = {BALANCE_P2C_EWMA, BALANCE_ROUND_ROBIN,
@@ -531,7 +531,7 @@ static void a_key_stays_and_keys_spread_by_weight(void **state)
     scene_end(&scene);
 }
 
-static void who_goes_down_moves_only_its_own_keys(void **state)
+static void an_endpoint_that_goes_down_moves_only_its_own_keys(void **state)
 {
     (void)state;
     struct scene scene;
@@ -558,7 +558,7 @@ static void who_goes_down_moves_only_its_own_keys(void **state)
 }
 
 /* A new one among many takes its part from all of them, and nothing moves else. */
-static void who_comes_takes_its_part_and_no_more(void **state)
+static void a_new_endpoint_takes_only_its_share_of_the_keys(void **state)
 {
     (void)state;
     enum { MANY = 20 };
@@ -717,7 +717,7 @@ static void a_new_endpoint_starts_slowly_though_it_is_the_idlest(void **state)
     }
 }
 
-static void who_comes_back_starts_slowly_too(void **state)
+static void slow_start_applies_to_an_endpoint_that_comes_back_up(void **state)
 {
     (void)state;
     struct scene scene;
@@ -739,7 +739,7 @@ static void who_comes_back_starts_slowly_too(void **state)
     scene_end(&scene);
 }
 
-static void who_is_alone_and_new_gets_everything(void **state)
+static void the_only_endpoint_gets_all_requests_during_slow_start(void **state)
 {
     (void)state;
     struct scene scene;
@@ -758,7 +758,7 @@ static void who_is_alone_and_new_gets_everything(void **state)
 
 /* Four servers, one five times as slow, a closed loop of 16 callers: it gets what it
  * can bear, and no call waits long behind it. */
-static void who_recovers_takes_its_share_of_what_it_would_get(void **state)
+static void a_recovering_endpoint_gets_a_fraction_of_its_normal_share(void **state)
 {
     static const enum balance methods[] = {BALANCE_P2C_EWMA, BALANCE_LEAST_REQUEST,
                                            BALANCE_ROUND_ROBIN, BALANCE_RANDOM};
@@ -925,7 +925,7 @@ static void a_bulkhead_has_places_and_a_queue(void **state)
     assert_int_equal(bulkhead_enter(&bulkhead, &limits), BULKHEAD_FULL);
     assert_false(bulkhead_advance(&bulkhead, &limits));
     bulkhead_leave(&bulkhead);
-    /* The free place belongs to who waits. */
+    /* The free slot is reserved for a queued request. */
     assert_int_equal(bulkhead_enter(&bulkhead, &limits), BULKHEAD_FULL);
     assert_true(bulkhead_advance(&bulkhead, &limits));
     assert_false(bulkhead_advance(&bulkhead, &limits));
@@ -940,7 +940,7 @@ static void a_bulkhead_has_places_and_a_queue(void **state)
     assert_true(bulkhead_advance(&bulkhead, &limits));
     bulkhead_leave(&bulkhead);
     assert_int_equal(bulkhead.in_flight + bulkhead.queued, 0);
-    /* Who may not wait is turned away. */
+    /* Without a wait time, a request is rejected instead of queued. */
     limits.wait_ms = 0;
     assert_int_equal(bulkhead_enter(&bulkhead, &limits), BULKHEAD_ENTERED);
     assert_int_equal(bulkhead_enter(&bulkhead, &limits), BULKHEAD_FULL);
@@ -1087,7 +1087,7 @@ static void backoff_has_full_jitter_and_a_top(void **state)
     assert_true(retry_backoff_ms(&rng, 200, 25, 250) <= 250);
 }
 
-static void an_evacuated_region_is_called_when_nobody_else_is_up(void **state)
+static void an_evacuated_region_is_used_when_no_other_endpoint_is_up(void **state)
 {
     struct scene scene;
     struct spill spill = {0};
@@ -1129,21 +1129,21 @@ int main(void)
         cmocka_unit_test(a_region_in_panic_takes_no_spill),
         cmocka_unit_test(calls_under_way_count),
         cmocka_unit_test(an_unknown_endpoint_does_not_get_everything),
-        cmocka_unit_test(nobody_is_tried_twice_and_the_health_state_is_obeyed),
+        cmocka_unit_test(no_endpoint_is_tried_twice_and_the_health_state_is_obeyed),
         cmocka_unit_test(the_near_ones_are_used_while_any_is_up),
         cmocka_unit_test(an_empty_set_gives_none),
         cmocka_unit_test(a_key_stays_and_keys_spread_by_weight),
-        cmocka_unit_test(who_goes_down_moves_only_its_own_keys),
-        cmocka_unit_test(who_comes_takes_its_part_and_no_more),
+        cmocka_unit_test(an_endpoint_that_goes_down_moves_only_its_own_keys),
+        cmocka_unit_test(a_new_endpoint_takes_only_its_share_of_the_keys),
         cmocka_unit_test(one_hot_key_is_shared_within_the_bound),
         cmocka_unit_test(the_bound_goes_by_weight),
         cmocka_unit_test(without_a_key_the_cheapest_of_two_is_taken),
         cmocka_unit_test(the_cookie_wins_while_its_endpoint_can),
         cmocka_unit_test(a_new_endpoint_gets_its_share_in_a_straight_line),
         cmocka_unit_test(a_new_endpoint_starts_slowly_though_it_is_the_idlest),
-        cmocka_unit_test(who_comes_back_starts_slowly_too),
-        cmocka_unit_test(who_is_alone_and_new_gets_everything),
-        cmocka_unit_test(who_recovers_takes_its_share_of_what_it_would_get),
+        cmocka_unit_test(slow_start_applies_to_an_endpoint_that_comes_back_up),
+        cmocka_unit_test(the_only_endpoint_gets_all_requests_during_slow_start),
+        cmocka_unit_test(a_recovering_endpoint_gets_a_fraction_of_its_normal_share),
         cmocka_unit_test(of_keys_the_same_stay_away_while_an_endpoint_recovers),
         cmocka_unit_test(a_set_that_is_drained_is_not_down),
         cmocka_unit_test(in_a_panic_other_regions_are_asked_or_those_that_are_down),
@@ -1157,7 +1157,7 @@ int main(void)
         cmocka_unit_test(retries_keep_to_their_budget),
         cmocka_unit_test(workers_share_one_retry_budget),
         cmocka_unit_test(backoff_has_full_jitter_and_a_top),
-        cmocka_unit_test(an_evacuated_region_is_called_when_nobody_else_is_up),
+        cmocka_unit_test(an_evacuated_region_is_used_when_no_other_endpoint_is_up),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -20,8 +20,7 @@
 struct part {
     struct concurrency concurrency;
     uint32_t in_flight, lesser;
-    double
-        waits_since_us[JOBS_MAX]; /* of those who matter; the others' line is never empty */
+    double waits_since_us[JOBS_MAX]; /* critical requests; the other queue is never empty */
     unsigned waiting;
 };
 
@@ -33,7 +32,7 @@ static struct scene {
     uint32_t part_count;
     struct rng rng;
     double per_second, work_us, spread; /* work takes up to `spread` of it more or less */
-    uint32_t crowd;                     /* callers who do not matter, on each worker */
+    uint32_t crowd;                     /* non-critical clients per worker */
     double now_us, free_us, next_critical_us;
     struct job {
         double came_us, begun_us, over_us;
@@ -143,7 +142,7 @@ static struct outcome calm(uint32_t nodes, uint32_t workers, double spread)
     return run(60);
 }
 
-static void who_matters_hardly_notices_however_long_it_lasts(void **state)
+static void critical_latency_stays_low_during_a_long_brownout(void **state)
 {
     static const struct {
         uint32_t nodes, workers;
@@ -201,7 +200,7 @@ static void a_service_that_grows_slower_meanwhile_is_not_held_down(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(who_matters_hardly_notices_however_long_it_lasts),
+        cmocka_unit_test(critical_latency_stays_low_during_a_long_brownout),
         cmocka_unit_test(all_are_served_again_when_it_is_over),
         cmocka_unit_test(a_service_that_grows_slower_meanwhile_is_not_held_down),
     };

@@ -81,7 +81,7 @@ static void run(struct scene *scene, double per_second, double seconds)
     }
 }
 
-static void nobody_is_refused_by_a_service_that_keeps_up(void **state)
+static void no_request_is_refused_while_the_service_keeps_up(void **state)
 {
     static struct scene scene;
     (void)state;
@@ -130,7 +130,7 @@ static void half_the_capacity_gone_is_noticed_within_seconds(void **state)
     assert_in_range(scene.took_us / scene.done, 80000, 200000);
 }
 
-static void chance_in_a_slow_service_refuses_nobody(void **state)
+static void random_variation_in_a_slow_service_causes_no_refusals(void **state)
 {
     static struct scene scene;
     (void)state;
@@ -141,8 +141,8 @@ static void chance_in_a_slow_service_refuses_nobody(void **state)
     assert_int_equal(scene.refused, 0);
 }
 
-/* So many clients, each of whom waits for its answer, and a service that takes 20 ms and
- * does so many a second. Returns how long an answer takes in the end. */
+/* Simulates `clients` closed-loop clients and a service that takes 20 ms and handles
+ * `per_second` requests a second. Returns the final latency. */
 static double crowd(struct concurrency *concurrency, uint64_t *now_us, uint32_t clients,
                     double per_second, unsigned seconds)
 {
@@ -190,7 +190,7 @@ static void a_service_that_has_become_slower_gets_its_requests_again(void **stat
     assert_in_range(concurrency_limit(&concurrency, &usual), 50, 200);
 }
 
-static void a_limit_that_holds_nobody_back_never_dips(void **state)
+static void a_limit_that_restricts_no_request_never_dips(void **state)
 {
     struct concurrency concurrency = {0};
     (void)state;
@@ -236,7 +236,7 @@ static void it_goes_on_when_the_clock_is_set_back(void **state)
     assert_in_range(crowd(&concurrency, &now_us, 160, 800, 20), 20000, 30000);
 }
 
-static void who_matters_more_gets_no_more_than_the_most(void **state)
+static void the_limit_for_important_requests_is_capped_at_the_maximum(void **state)
 {
     const struct concurrency concurrency = {.limit = 150};
     (void)state;
@@ -278,16 +278,16 @@ static void it_stays_within_its_bounds(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(nobody_is_refused_by_a_service_that_keeps_up),
+        cmocka_unit_test(no_request_is_refused_while_the_service_keeps_up),
         cmocka_unit_test(an_overloaded_service_gets_what_it_can_do),
         cmocka_unit_test(half_the_capacity_gone_is_noticed_within_seconds),
-        cmocka_unit_test(chance_in_a_slow_service_refuses_nobody),
+        cmocka_unit_test(random_variation_in_a_slow_service_causes_no_refusals),
         cmocka_unit_test(a_brown_out_is_noticed_however_many_clients_there_are),
         cmocka_unit_test(a_service_that_has_become_slower_gets_its_requests_again),
-        cmocka_unit_test(a_limit_that_holds_nobody_back_never_dips),
+        cmocka_unit_test(a_limit_that_restricts_no_request_never_dips),
         cmocka_unit_test(bursts_by_the_clock_get_their_places_again),
         cmocka_unit_test(it_goes_on_when_the_clock_is_set_back),
-        cmocka_unit_test(who_matters_more_gets_no_more_than_the_most),
+        cmocka_unit_test(the_limit_for_important_requests_is_capped_at_the_maximum),
         cmocka_unit_test(a_fixed_limit_stays_and_none_is_none),
         cmocka_unit_test(it_stays_within_its_bounds),
     };

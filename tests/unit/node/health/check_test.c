@@ -19,7 +19,7 @@
 #include <stdio.h>
 #include <sys/resource.h>
 
-/* A server that says one thing to everybody. */
+/* A server that sends the same response on every connection. */
 struct server {
     int fd;
     uint16_t port;
@@ -214,7 +214,7 @@ static void the_health_port_of_an_http2_service_may_speak_http1(void **state)
     server_close(&server);
 }
 
-static void nobody_there_is_told_at_once(void **state)
+static void a_refused_or_closed_connection_fails_the_check_at_once(void **state)
 {
     struct server server;
     (void)state;
@@ -385,7 +385,7 @@ static void without_a_descriptor_nothing_is_said(void **state)
     assert_false(verdict.is_told);
 }
 
-static void an_endpoint_that_wants_to_know_who_requests_hears_it(void **state)
+static void a_check_sends_a_proxy_protocol_header_if_configured(void **state)
 {
     struct server server;
     (void)state;
@@ -477,7 +477,7 @@ int main(void)
         TEST(an_answer_decides),
         TEST(the_final_status_line_is_enough),
         TEST(the_health_port_of_an_http2_service_may_speak_http1),
-        TEST(nobody_there_is_told_at_once),
+        TEST(a_refused_or_closed_connection_fails_the_check_at_once),
         TEST(a_name_is_well_while_one_of_its_addresses_is),
         TEST(silence_has_an_end),
         TEST(a_timeout_during_a_pause_is_no_evidence),
@@ -486,7 +486,7 @@ int main(void)
         TEST(a_check_resets_its_connection_only_on_request),
         TEST(a_tcp_check_times_out_if_the_syn_is_dropped),
         TEST(without_a_descriptor_nothing_is_said),
-        TEST(an_endpoint_that_wants_to_know_who_requests_hears_it),
+        TEST(a_check_sends_a_proxy_protocol_header_if_configured),
         TEST(a_separate_port_may_reject_or_require_the_proxy_header),
         TEST(tls_is_spoken_and_believed_as_configured),
     };

@@ -79,7 +79,7 @@ static int64_t granted(struct quota_owner *owner, uint64_t node, uint64_t at_ms)
     return quota_owner_ask(owner, &ask, at_ms, &grant) ? (int64_t)grant.parts : -1;
 }
 
-/* Who waits for another's lease to end adds a twentieth, as clocks may differ. */
+/* A node waits 5 % longer for another node's lease to end, to allow for clock drift. */
 static void an_owner_that_is_cut_off_stops_after_its_lease_and_is_replaced(void **state)
 {
     (void)state;

@@ -135,8 +135,8 @@ static int tear_down(void **state)
     return uv_loop_close(&uv);
 }
 
-/* One turn of everybody, in which no check both begins and ends. Returns how many have
- * ended so far. */
+/* Runs one turn of every node and upstream. No check both begins and ends in one turn.
+ * Returns the number of checks that have ended so far. */
 static uint64_t turn(void)
 {
     uint64_t checks = 0;
@@ -247,7 +247,7 @@ static void by_grpc_http2_is_spoken_and_by_none_nothing(void **state)
     assert_int_equal(two.visits, 0);
 }
 
-/* ---- when, and by whom ---- */
+/* ---- check intervals and ownership ---- */
 
 static void each_service_is_checked_at_its_own_interval(void **state)
 {

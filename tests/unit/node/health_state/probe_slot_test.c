@@ -68,7 +68,7 @@ static void one_call_gets_through_and_its_outcome_is_told(void **state)
     assert_false(health_slot_result(slot, 6, &result));
 }
 
-static void who_failed_the_last_does_not_get_the_next(void **state)
+static void the_client_that_failed_the_last_trial_does_not_get_the_next(void **state)
 {
     (void)state;
     uint64_t trial;
@@ -135,7 +135,7 @@ static void *take_all(void *context)
     return NULL;
 }
 
-static void of_many_who_want_it_one_gets_each(void **state)
+static void each_trial_goes_to_exactly_one_of_many_threads(void **state)
 {
     (void)state;
     enum { TRIALS = 2000 };
@@ -163,10 +163,10 @@ int main(void)
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
     const struct CMUnitTest tests[] = {
         TEST(one_call_gets_through_and_its_outcome_is_told),
-        TEST(who_failed_the_last_does_not_get_the_next),
+        TEST(the_client_that_failed_the_last_trial_does_not_get_the_next),
         TEST(a_trial_does_not_begin_late_or_once_withdrawn),
         TEST(the_late_outcome_of_a_trial_before_changes_nothing),
-        TEST(of_many_who_want_it_one_gets_each),
+        TEST(each_trial_goes_to_exactly_one_of_many_threads),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

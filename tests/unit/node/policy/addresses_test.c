@@ -55,7 +55,7 @@ static bool is_taken(const char *address)
                                   slice_from_string(address)) == NULL;
 }
 
-static void who_is_allowed_may_whatever_is_denied(void **state)
+static void an_allowed_prefix_overrides_a_denied_one(void **state)
 {
     (void)state;
     struct cidr allow[] = {cidr("10.1.0.0/16")}, deny[] = {cidr("10.0.0.0/8")};
@@ -69,7 +69,7 @@ static void who_is_allowed_may_whatever_is_denied(void **state)
     assert_false(is_taken("nonsense"));
 }
 
-static void who_is_on_a_list_may_not(void **state)
+static void an_address_on_the_deny_list_is_refused(void **state)
 {
     (void)state;
     struct addresses_policy list = {
@@ -113,8 +113,9 @@ static void a_line_that_is_no_prefix_is_named(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(who_is_allowed_may_whatever_is_denied, start, end),
-        cmocka_unit_test_setup_teardown(who_is_on_a_list_may_not, start, end),
+        cmocka_unit_test_setup_teardown(an_allowed_prefix_overrides_a_denied_one, start,
+                                        end),
+        cmocka_unit_test_setup_teardown(an_address_on_the_deny_list_is_refused, start, end),
         cmocka_unit_test_setup_teardown(of_several_each_has_a_say, start, end),
         cmocka_unit_test(a_line_that_is_no_prefix_is_named),
     };

@@ -322,7 +322,7 @@ static void assert_order(const struct catalog *catalog, const char *service,
     health_state_free(health_state);
 }
 
-/* Who is called while none is down, and then: by the first tier's weights. */
+/* While no endpoint is down, requests go to the first tier, by its weights. */
 static void srv_priorities_are_tiers_and_weights_multiply(void **state)
 {
     static const char text[] =

@@ -67,11 +67,11 @@ static void a_subnet_is_of_what_holds_all_of_it(void **state)
     build("10.0.0.0/8 10.1.2.0/24");
     assert_int_equal(find("10.1.0.0", 16), 0);
     assert_int_equal(find("10.1.2.0", 23), 0);
-    assert_int_equal(scope, 24); /* who knew more would be told better */
+    assert_int_equal(scope, 24); /* a longer prefix would get a more specific answer */
     assert_int_equal(find("10.1.2.0", 24), 1);
 }
 
-static void without_networks_the_answer_is_for_everybody(void **state)
+static void without_networks_the_answer_has_scope_0(void **state)
 {
     (void)state;
     build("");
@@ -79,7 +79,7 @@ static void without_networks_the_answer_is_for_everybody(void **state)
     assert_int_equal(scope, 0);
 }
 
-/* An answer is remembered for its scope: everybody in there must get the same. */
+/* An answer is cached for its scope, so every address in it must get the same one. */
 static void a_scope_holds_no_one_with_another_answer(void **state)
 {
     struct geo_map_item items[40];
@@ -135,7 +135,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_longest_prefix_wins),
         cmocka_unit_test(a_subnet_is_of_what_holds_all_of_it),
-        cmocka_unit_test(without_networks_the_answer_is_for_everybody),
+        cmocka_unit_test(without_networks_the_answer_has_scope_0),
         cmocka_unit_test(a_scope_holds_no_one_with_another_answer),
     };
     return cmocka_run_group_tests(tests, setup, teardown);

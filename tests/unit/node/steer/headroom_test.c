@@ -103,7 +103,7 @@ static void busy_is_what_there_is_least_of(void **state)
     assert_int_equal(headroom_busy(&headroom, &limits), 2 * HEADROOM_BUSY_ALL);
 }
 
-static void who_joins_takes_load_by_and_by(void **state)
+static void a_new_node_gains_weight_gradually(void **state)
 {
     (void)state;
     headroom_start(&headroom, true, now_ms);
@@ -161,7 +161,7 @@ int main(void)
         T(capacity_is_counted_in_requests),
         T(more_in_flight_than_others_means_less),
         T(busy_is_what_there_is_least_of),
-        T(who_joins_takes_load_by_and_by),
+        T(a_new_node_gains_weight_gradually),
         T(weights_come_to_rest_among_uneven_nodes),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -94,7 +94,7 @@ static void strangers_are_sent_to_regions_by_their_weight(void **state)
     steer_config_free(steer_config);
 }
 
-static void who_is_silent_or_not_ready_is_named_to_nobody(void **state)
+static void a_silent_or_unready_node_is_never_picked(void **state)
 {
     cast_nodes(&node_table, "eu-1 eu-2 us-1 us-2");
     cast_node(&node_table, "eu-1")->is_heard = false;
@@ -115,7 +115,7 @@ static void silence_is_three_seconds_or_a_closed_link(void **state)
     assert_false(node_table_is_heard(true, 0, 1)); /* never */
 }
 
-static void where_nobody_is_well_everybody_is_named(void **state)
+static void all_nodes_are_picked_when_none_is_ready(void **state)
 {
     cast_nodes(&node_table, "eu-1 us-1 ap-1");
     for (size_t i = 0; i < node_table.count; i++)
@@ -124,7 +124,7 @@ static void where_nobody_is_well_everybody_is_named(void **state)
     assert_string_equal(region_of(0), "us");
 }
 
-static void a_weight_of_0_is_for_when_there_is_nobody_else(void **state)
+static void a_weight_of_0_is_picked_only_as_a_last_resort(void **state)
 {
     struct steer_config *steer_config = cast_steer_config(
         CAST_CLUSTER CAST_REGION("eu", "weight: 100") CAST_REGION("us", "weight: 0"));
@@ -303,10 +303,10 @@ int main(void)
         cmocka_unit_test(a_small_region_is_filled_up_by_its_failover_list),
         cmocka_unit_test(one_answer_is_of_the_nearest_region),
         cmocka_unit_test(strangers_are_sent_to_regions_by_their_weight),
-        cmocka_unit_test(who_is_silent_or_not_ready_is_named_to_nobody),
+        cmocka_unit_test(a_silent_or_unready_node_is_never_picked),
         cmocka_unit_test(silence_is_three_seconds_or_a_closed_link),
-        cmocka_unit_test(where_nobody_is_well_everybody_is_named),
-        cmocka_unit_test(a_weight_of_0_is_for_when_there_is_nobody_else),
+        cmocka_unit_test(all_nodes_are_picked_when_none_is_ready),
+        cmocka_unit_test(a_weight_of_0_is_picked_only_as_a_last_resort),
         cmocka_unit_test(a_region_comes_back_by_steps),
         cmocka_unit_test(a_busy_node_is_in_fewer_answers),
         cmocka_unit_test(a_client_has_a_second_address_even_if_busy),

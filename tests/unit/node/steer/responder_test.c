@@ -177,7 +177,7 @@ static void ends_connections_that_ask_nothing_sensible(void **state)
     }
 }
 
-static void who_holds_connections_open_shuts_nobody_out(void **state)
+static void idle_connections_do_not_block_a_new_client(void **state)
 {
     int idle[300];
     uint8_t sent[600];
@@ -296,7 +296,7 @@ int main(void)
         T(answers_datagrams),
         T(answers_many_questions_of_a_connection_however_cut),
         T(ends_connections_that_ask_nothing_sensible),
-        T(who_holds_connections_open_shuts_nobody_out),
+        T(idle_connections_do_not_block_a_new_client),
         T(tells_load_balancers_a_line),
         T(a_flood_is_limited_and_counted),
         T(a_network_gets_as_many_answers_as_the_cluster_says),

@@ -71,8 +71,8 @@ static void every_second_refusal_is_a_short_answer(void **state)
     assert_int_equal(rrl_ask(&rrl, &rate, address, false, now_us), RRL_SHORT);
 }
 
-/* A million questions a second with sources drawn at random, for three seconds: who asks
- * 100 a second in earnest is served through all of it. */
+/* A million queries a second arrive from random sources for three seconds. A legitimate
+ * client that sends 100 a second is served throughout. */
 static void a_flood_from_everywhere_costs_others_nothing(void **state)
 {
     struct rng rng;

@@ -103,7 +103,7 @@ static void the_clients_subnet_counts_where_it_is_told(void **state)
     asking.subnet = "192.0.2.0/24";
     ask_as(&asking);
     assert_string_equal(reading.subnet, "192.0.2.0/24/1");
-    /* Who wants nothing told is answered by where the resolver is, for everybody. */
+    /* A client subnet of /0 is answered by the resolver's location, with scope 0. */
     asking.subnet = "0.0.0.0/0";
     ask_as(&asking);
     assert_string_equal(reading.subnet, "0.0.0.0/0/0");
@@ -124,7 +124,7 @@ static void letters_come_back_as_they_were_sent(void **state)
     assert_memory_equal(reading.sections[0], "Gw.tEST 20 A 10.1.0.1", 21);
 }
 
-static void a_zone_says_who_serves_it(void **state)
+static void a_zone_lists_its_name_servers_in_soa_and_ns(void **state)
 {
     (void)state;
     ask("gw.test", "SOA");
@@ -231,7 +231,7 @@ static void what_is_not_there_may_be_remembered_so(void **state)
     assert_string_equal(reading.sections[1], SOA_LINE);
 }
 
-static void who_asks_for_everything_gets_little(void **state)
+static void an_any_query_gets_a_minimal_response(void **state)
 {
     (void)state;
     ask("gw.test", "ANY");
@@ -409,14 +409,14 @@ int main(void)
         T(gateways_are_answered_nearest_first),
         T(the_clients_subnet_counts_where_it_is_told),
         T(letters_come_back_as_they_were_sent),
-        T(a_zone_says_who_serves_it),
+        T(a_zone_lists_its_name_servers_in_soa_and_ns),
         T(nameservers_within_the_zone_have_addresses),
         T(the_zone_is_the_one_that_the_cluster_names),
         T(answers_may_be_kept_for_the_ttl),
         T(an_answer_has_as_many_addresses_as_the_cluster_says),
         T(a_listener_is_a_service),
         T(what_is_not_there_may_be_remembered_so),
-        T(who_asks_for_everything_gets_little),
+        T(an_any_query_gets_a_minimal_response),
         T(other_zones_and_transfers_are_refused),
         T(before_anything_is_known_another_server_is_asked),
         T(a_newer_edns_is_told_what_we_speak),

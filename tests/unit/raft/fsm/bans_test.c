@@ -147,7 +147,7 @@ static void what_is_not_borne_out_changes_nothing(void **state)
     m_deinit(&m);
 }
 
-static void an_operator_needs_no_evidence_but_spares_who_is_spared(void **state)
+static void an_operator_ban_needs_no_evidence_but_respects_never_ban(void **state)
 {
     struct ban_act network = act_of(BAN_BY_ORDER, "192.0.2.0/24", HOUR),
                    all = act_of(BAN_BY_ORDER, "0.0.0.0/0", HOUR),
@@ -257,7 +257,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(two_nodes_that_serve_make_a_ban),
         cmocka_unit_test(what_is_not_borne_out_changes_nothing),
-        cmocka_unit_test(an_operator_needs_no_evidence_but_spares_who_is_spared),
+        cmocka_unit_test(an_operator_ban_needs_no_evidence_but_respects_never_ban),
         cmocka_unit_test(a_ban_ends_with_the_tick_that_is_due),
         cmocka_unit_test(there_is_an_end_to_them),
         cmocka_unit_test(before_format_5_there_are_none),

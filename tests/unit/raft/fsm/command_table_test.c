@@ -203,7 +203,7 @@ static bool was_there(struct machine *m, const char *name_or_id)
     return tombstone_was(m->txn, slice_from_string(name_or_id));
 }
 
-static void who_was_removed_is_remembered_for_a_while(void **state)
+static void removed_nodes_are_remembered_up_to_the_tombstone_limit(void **state)
 {
     struct machine m;
     struct buffer command;
@@ -373,7 +373,7 @@ int main(void)
         cmocka_unit_test(a_wrong_unknown_expired_or_revoked_token_says_which),
         cmocka_unit_test(a_name_is_free_again_after_remove),
         cmocka_unit_test(a_joiner_takes_the_place_of_the_node_of_its_name),
-        cmocka_unit_test(who_was_removed_is_remembered_for_a_while),
+        cmocka_unit_test(removed_nodes_are_remembered_up_to_the_tombstone_limit),
         cmocka_unit_test(two_nodes_never_share_a_peer_address),
         cmocka_unit_test(a_node_may_move_but_not_rename_itself),
         cmocka_unit_test(a_role_and_a_place_told_at_once_both_hold),

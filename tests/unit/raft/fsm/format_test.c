@@ -140,7 +140,7 @@ static void it_only_rises(void **state)
     m_deinit(&m);
 }
 
-static void who_cannot_follow_halts(void **state)
+static void a_node_halts_at_an_unsupported_format(void **state)
 {
     struct machine m;
 
@@ -215,7 +215,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(what_is_new_waits_for_the_format),
         cmocka_unit_test(it_only_rises),
-        cmocka_unit_test(who_cannot_follow_halts),
+        cmocka_unit_test(a_node_halts_at_an_unsupported_format),
         cmocka_unit_test(a_directory_keeps_older_programs_out),
         cmocka_unit_test(a_dump_brings_its_format_along),
     };

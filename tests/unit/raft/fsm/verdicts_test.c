@@ -263,7 +263,7 @@ static void an_edited_service_is_probed_at_once(void **state)
     start(&m);
     trip(&m, 1000, KEY, 1, 2);
     assert_true(get(&m, "shop@eu", &before));
-    put_service(&m, 11); /* the same but for who wrote it when */
+    put_service(&m, 11); /* unchanged except for the actor and the time */
     assert_true(get(&m, "shop@eu", &breaker));
     assert_int_equal(breaker.next_ms, before.next_ms);
     put_service(&m, 20);

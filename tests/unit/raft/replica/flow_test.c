@@ -34,7 +34,7 @@ static void the_log_is_cut_by_bytes_long_before_it_is_by_entries(void **state)
 
             assert_true(view.log_bytes < 130000);
             assert_true(view.log_entries < 40);
-            /* Enough is kept for who is a little late. */
+            /* Enough of the log is kept for a follower that lags slightly. */
             assert_true(view.log_bytes > 12000);
         }
     }

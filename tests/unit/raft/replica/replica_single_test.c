@@ -120,7 +120,7 @@ static void a_lone_voter_leads_no_term_twice(void **state)
 }
 
 /* The configuration that counts is the last of the log, not that of the label. */
-static void the_last_change_says_who_is_alone(void **state)
+static void the_last_configuration_decides_whether_a_node_is_the_only_voter(void **state)
 {
     struct cluster c;
 
@@ -155,7 +155,7 @@ int main(void)
         cmocka_unit_test(a_follower_left_alone_leads_no_term_of_another),
         cmocka_unit_test(nor_when_that_one_hands_over),
         cmocka_unit_test(a_lone_voter_leads_no_term_twice),
-        cmocka_unit_test(the_last_change_says_who_is_alone),
+        cmocka_unit_test(the_last_configuration_decides_whether_a_node_is_the_only_voter),
         cmocka_unit_test(one_of_several_keeps_its_term_at_a_start),
     };
 

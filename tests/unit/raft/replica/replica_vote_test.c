@@ -95,7 +95,7 @@ static uint64_t behind_when_demoted(struct cluster *c, unsigned workarounds_off)
     return view_of(node).last - view_of(&c->nodes[3 - leader]).last;
 }
 
-static void who_loses_its_vote_is_told_when_that_is_committed(void **state)
+static void a_voter_learns_of_its_demotion_once_it_is_committed(void **state)
 {
     struct cluster c;
 
@@ -284,7 +284,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_standby_votes_once_its_leader_is_gone),
         cmocka_unit_test(without_the_guard_it_never_votes),
-        cmocka_unit_test(who_loses_its_vote_is_told_when_that_is_committed),
+        cmocka_unit_test(a_voter_learns_of_its_demotion_once_it_is_committed),
         cmocka_unit_test(a_node_with_a_handicap_does_not_delay_the_election_of_another),
         cmocka_unit_test(a_node_with_a_handicap_keeps_a_leader_that_it_hears),
         cmocka_unit_test(a_follower_ignores_a_late_pre_vote_response),

@@ -229,7 +229,7 @@ static void what_is_out_of_the_ring_says_nothing(void **state)
     assert_true(world.divergence.is_quarantined);
 }
 
-static void who_lags_compares_when_it_gets_there(void **state)
+static void a_lagging_node_compares_state_when_it_reaches_the_index(void **state)
 {
     struct world world;
 
@@ -271,7 +271,7 @@ static void quarantine_ends_with_agreement_and_not_with_silence(void **state)
     assert_int_equal(world.divergence.verdict, DIVERGENCE_SAME);
 }
 
-static void who_is_slow_to_apply_is_warned_of(void **state)
+static void a_node_that_applies_slowly_is_marked_as_lagging(void **state)
 {
     struct world world;
 
@@ -339,9 +339,9 @@ int main(void)
         cmocka_unit_test(never_more_than_a_minority_is_quarantined),
         cmocka_unit_test(standbys_have_no_voice),
         cmocka_unit_test(what_is_out_of_the_ring_says_nothing),
-        cmocka_unit_test(who_lags_compares_when_it_gets_there),
+        cmocka_unit_test(a_lagging_node_compares_state_when_it_reaches_the_index),
         cmocka_unit_test(quarantine_ends_with_agreement_and_not_with_silence),
-        cmocka_unit_test(who_is_slow_to_apply_is_warned_of),
+        cmocka_unit_test(a_node_that_applies_slowly_is_marked_as_lagging),
         cmocka_unit_test(it_looks_as_often_as_the_cluster_says),
         cmocka_unit_test(the_cluster_says_how_far_behind_is_too_far),
     };

@@ -155,7 +155,7 @@ static void a_node_without_a_record_is_removed_but_never_the_last_voter(void **s
                   MEMBERSHIP_PLAN_NOTHING, 0, 0);
 }
 
-static void who_wishes_to_stand_by_loses_the_vote(void **state)
+static void a_voter_with_the_standby_role_is_demoted(void **state)
 {
     struct membership_plan membership_plan = {0};
     struct replica_view view = view_of(100);
@@ -330,7 +330,7 @@ static void an_unseen_voter_gives_way_to_a_standby(void **state)
     assert_int_equal(voters_of(&shape), 3);
     assert_int_equal(role_in(&shape, 2), REPLICA_STANDBY);
     assert_int_equal(role_in(&shape, 4), REPLICA_VOTER);
-    /* It comes back: a stand-by now, and everybody stays what they are. */
+    /* The node comes back as a stand-by, and no role changes. */
     node_in(&shape, 2)->reachable = true;
     assert_int_equal(let_pass(&shape, 60000), 0);
 }
@@ -360,7 +360,7 @@ static void two_unseen_voters_are_replaced_one_by_one(void **state)
     assert_int_equal(role_in(&shape, 3), REPLICA_STANDBY);
 }
 
-static void a_standby_that_lags_replaces_nobody(void **state)
+static void a_standby_that_lags_replaces_no_voter(void **state)
 {
     struct shape shape = shape_of(4, 3, NULL);
 
@@ -417,7 +417,7 @@ static void a_leader_that_is_to_stand_by_hands_over_first(void **state)
     assert_int_equal(role_in(&shape, 1), REPLICA_STANDBY);
 }
 
-static void nobody_is_demoted_below_a_quorum(void **state)
+static void no_voter_is_demoted_below_a_quorum(void **state)
 {
     struct shape shape = shape_of(3, 3, NULL);
 
@@ -487,7 +487,7 @@ static void crowded_regions_give_to_empty_ones(void **state)
     assert_int_equal(let_pass(&shape, 60000), 0);
 }
 
-static void who_is_named_votes_before_who_is_automatic(void **state)
+static void an_explicit_voter_takes_precedence_over_an_automatic_one(void **state)
 {
     struct shape shape = shape_of(4, 3, NULL);
 
@@ -504,7 +504,7 @@ static void who_is_named_votes_before_who_is_automatic(void **state)
 }
 
 /* The leader demotes only other nodes, and all of those are named as voters. */
-static void the_leader_steps_aside_for_who_is_named(void **state)
+static void the_leader_steps_aside_for_an_explicit_voter(void **state)
 {
     struct shape shape = shape_of(4, 3, NULL);
 
@@ -641,23 +641,23 @@ int main(void)
         cmocka_unit_test(an_unreachable_standby_starts_its_time_again),
         cmocka_unit_test(voters_spread_over_regions),
         cmocka_unit_test(a_node_without_a_record_is_removed_but_never_the_last_voter),
-        cmocka_unit_test(who_wishes_to_stand_by_loses_the_vote),
+        cmocka_unit_test(a_voter_with_the_standby_role_is_demoted),
         cmocka_unit_test(a_young_cluster_grows_sooner_than_a_grown_one),
         cmocka_unit_test(only_the_leader_changes_anything),
         cmocka_unit_test(an_unseen_voter_gives_way_to_a_standby),
         cmocka_unit_test(an_unseen_voter_stays_without_a_standby),
         cmocka_unit_test(two_unseen_voters_are_replaced_one_by_one),
-        cmocka_unit_test(a_standby_that_lags_replaces_nobody),
+        cmocka_unit_test(a_standby_that_lags_replaces_no_voter),
         cmocka_unit_test(a_new_leader_gives_the_old_one_its_time),
         cmocka_unit_test(a_voter_that_is_removed_is_replaced_first),
         cmocka_unit_test(a_leader_that_is_to_stand_by_hands_over_first),
-        cmocka_unit_test(nobody_is_demoted_below_a_quorum),
+        cmocka_unit_test(no_voter_is_demoted_below_a_quorum),
         cmocka_unit_test(an_even_number_shrinks_to_the_odd_one_below),
         cmocka_unit_test(two_voters_stay_two_until_one_is_asked_for),
         cmocka_unit_test(fewer_voters_are_made_when_fewer_are_asked_for),
         cmocka_unit_test(crowded_regions_give_to_empty_ones),
-        cmocka_unit_test(who_is_named_votes_before_who_is_automatic),
-        cmocka_unit_test(the_leader_steps_aside_for_who_is_named),
+        cmocka_unit_test(an_explicit_voter_takes_precedence_over_an_automatic_one),
+        cmocka_unit_test(the_leader_steps_aside_for_an_explicit_voter),
         cmocka_unit_test(a_long_history_of_nodes_does_not_stand_in_the_way),
         cmocka_unit_test(seven_voters_and_more_than_ten_others_fit),
         cmocka_unit_test(any_history_ends_in_shape_and_never_below_a_quorum),

@@ -54,7 +54,7 @@ static void a_slow_profile_stalls_later(void **state)
     assert_true(step_down_next(&step_down, &news, 5000).hand_over);
 }
 
-static void who_keeps_losing_leadership_is_shy(void **state)
+static void a_node_that_keeps_losing_leadership_backs_off(void **state)
 {
     struct step_down step_down = {0};
     uint64_t now = 1000;
@@ -114,7 +114,7 @@ static void a_node_that_stops_hands_over_until_it_is_done(void **state)
     assert_int_equal(step_down_next(&step_down, &news, 1600).handicap, STEP_DOWN_HANDICAP);
 }
 
-static void a_low_disk_makes_slow_and_no_more_where_nobody_has_room(void **state)
+static void a_low_disk_only_delays_elections_without_a_successor(void **state)
 {
     struct step_down step_down = {0};
     struct step_down_input news = {.is_disk_low = true, .election_ms = 300};
@@ -127,7 +127,7 @@ static void a_low_disk_makes_slow_and_no_more_where_nobody_has_room(void **state
     assert_int_equal(step_down_next(&step_down, &news, 1200).handicap, 1);
 }
 
-static void a_low_disk_hands_over_to_whoever_has_room(void **state)
+static void a_leader_with_a_low_disk_hands_over_to_a_successor(void **state)
 {
     struct step_down step_down = {0};
     struct step_down_input news = {
@@ -146,7 +146,7 @@ static void a_low_disk_hands_over_to_whoever_has_room(void **state)
     assert_false(step_down_next(&step_down, &news, 9100).hand_over);
 }
 
-static void who_is_quarantined_gives_leadership_on_until_it_is_not(void **state)
+static void a_node_avoids_leadership_while_it_is_quarantined(void **state)
 {
     struct step_down step_down = {0};
     struct step_down_input news = {
@@ -171,13 +171,13 @@ int main(void)
         cmocka_unit_test(a_leader_in_peace_leads_on),
         cmocka_unit_test(a_stalled_disk_ends_leadership_and_makes_shy),
         cmocka_unit_test(a_slow_profile_stalls_later),
-        cmocka_unit_test(who_keeps_losing_leadership_is_shy),
+        cmocka_unit_test(a_node_that_keeps_losing_leadership_backs_off),
         cmocka_unit_test(losses_far_apart_are_nothing),
         cmocka_unit_test(what_is_given_away_is_no_loss),
-        cmocka_unit_test(a_low_disk_makes_slow_and_no_more_where_nobody_has_room),
-        cmocka_unit_test(a_low_disk_hands_over_to_whoever_has_room),
+        cmocka_unit_test(a_low_disk_only_delays_elections_without_a_successor),
+        cmocka_unit_test(a_leader_with_a_low_disk_hands_over_to_a_successor),
         cmocka_unit_test(a_node_that_stops_hands_over_until_it_is_done),
-        cmocka_unit_test(who_is_quarantined_gives_leadership_on_until_it_is_not),
+        cmocka_unit_test(a_node_avoids_leadership_while_it_is_quarantined),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -88,7 +88,7 @@ static void noise_never_passes_for_a_hello(void **state)
     }
 }
 
-static void whoever_is_not_who_the_certificate_says_is_refused(void **state)
+static void a_hello_that_does_not_match_the_certificate_is_refused(void **state)
 {
     struct hello ours = hello_of(1), theirs = hello_of(7);
     struct identity proved = node_identity(9);
@@ -136,7 +136,7 @@ static void another_cluster_epoch_or_copy_of_this_node_is_refused(void **state)
     assert_non_null(strstr(err.text, "copy of this data directory"));
 }
 
-static void whoever_speaks_too_old_a_protocol_is_refused_by_name(void **state)
+static void a_peer_with_too_old_a_protocol_is_refused_by_name(void **state)
 {
     struct hello ours = hello_of(1), theirs = hello_of(2);
     struct identity proved = node_identity(2);
@@ -178,9 +178,9 @@ int main(void)
         cmocka_unit_test(a_hello_survives_the_way),
         cmocka_unit_test(a_hello_cut_short_anywhere_is_malformed),
         cmocka_unit_test(noise_never_passes_for_a_hello),
-        cmocka_unit_test(whoever_is_not_who_the_certificate_says_is_refused),
+        cmocka_unit_test(a_hello_that_does_not_match_the_certificate_is_refused),
         cmocka_unit_test(another_cluster_epoch_or_copy_of_this_node_is_refused),
-        cmocka_unit_test(whoever_speaks_too_old_a_protocol_is_refused_by_name),
+        cmocka_unit_test(a_peer_with_too_old_a_protocol_is_refused_by_name),
         cmocka_unit_test(an_older_program_is_refused_by_either_side),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -363,7 +363,7 @@ static void a_join_is_asked_for_once(void **state)
 
 /* The entry that removes it may never be committed where it is: its links are cut as soon
  * as the others know. */
-static void who_is_removed_is_told_so(void **state)
+static void a_removed_peer_is_notified(void **state)
 {
     static const struct member_node both[] = {{.id = 1}, {.id = 2}};
     (void)state;
@@ -381,7 +381,7 @@ static void who_is_removed_is_told_so(void **state)
     assert_false(is_linked());
 }
 
-static void who_is_told_so_believes_it_until_raft_speaks(void **state)
+static void a_removal_notice_holds_until_a_raft_message_arrives(void **state)
 {
     (void)state;
     for (int class = 0; class < 2; class ++) {
@@ -693,8 +693,8 @@ int main(void)
         STORY(a_link_once_more_leaves_one),
         STORY(a_frame_on_the_other_link_ends_it),
         STORY(a_join_is_asked_for_once),
-        STORY(who_is_removed_is_told_so),
-        STORY(who_is_told_so_believes_it_until_raft_speaks),
+        STORY(a_removed_peer_is_notified),
+        STORY(a_removal_notice_holds_until_a_raft_message_arrives),
         STORY(seeds_are_probed_while_a_peer_is_missing),
         STORY(seeds_are_not_probed_while_an_older_version_is_linked),
     };

@@ -134,7 +134,8 @@ static void serve(struct node *node)
     if (node->town->poison != 0 && node == &node->town->nodes[0])
         for (unsigned i = 0; i < 5; i++)
             call(node, node->town->poison);
-    for (size_t key = 0; key < KEYS; key++) { /* who is not taken by a call is a check */
+    for (size_t key = 0; key < KEYS;
+         key++) { /* a probe that no request takes runs as a check */
         struct observer_probe *probe = &node->tags[key].probe;
         if (probe->number != 0 && probe->check_ms != 0 &&
             node->town->time.now_ms >= probe->call_ms)
@@ -192,7 +193,7 @@ static void hold_court(struct town *town)
     }
     if (work.act_count == 0)
         return;
-    /* They borrow from the judge, who hears of the records while they are applied. */
+    /* The acts borrow from the arbiter, which receives records while they are applied. */
     struct breaker_rules *rules = malloc(work.act_count * sizeof *rules);
     struct node_vote(*votes)[VOTES_MAX] = malloc(work.act_count * sizeof *votes);
     for (size_t i = 0; i < work.act_count; i++) {
@@ -337,8 +338,9 @@ static void an_upstream_dies_and_comes_back(void **state)
     assert_int_equal(town->opened, 1);
 }
 
-/* Who has called it for a short time finds out first; that is no reason to suspect it. */
-static void who_finds_out_first_is_not_accused(void **state)
+/* A node with a short request history detects the failure first. That is no reason to
+ * suspect it. */
+static void the_node_that_detects_a_failure_first_is_not_suspected(void **state)
 {
     struct town *town = *state;
 
@@ -395,7 +397,7 @@ static void where_one_node_sees_traffic_the_others_look(void **state)
     assert_int_equal(town->opened, 1);
 }
 
-static void a_service_that_nobody_calls_recovers_without_calls(void **state)
+static void a_service_without_traffic_starts_recovery_without_requests(void **state)
 {
     struct town *town = *state;
 
@@ -418,11 +420,11 @@ int main(void)
 #define TEST(name) cmocka_unit_test_setup_teardown(name, town_open, town_close)
     const struct CMUnitTest tests[] = {
         TEST(an_upstream_dies_and_comes_back),
-        TEST(who_finds_out_first_is_not_accused),
+        TEST(the_node_that_detects_a_failure_first_is_not_suspected),
         TEST(one_node_cut_off_keeps_its_own_calls_away),
         TEST(one_client_that_fails_closes_nothing),
         TEST(where_one_node_sees_traffic_the_others_look),
-        TEST(a_service_that_nobody_calls_recovers_without_calls),
+        TEST(a_service_without_traffic_starts_recovery_without_requests),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -145,7 +145,7 @@ static void votes_on_a_deleted_service_do_not_open_its_successor(void **state)
     arbiter_free(court.arbiter);
 }
 
-static void two_bad_votes_are_brought_before_everybody(void **state)
+static void two_bad_votes_propose_a_trip_with_the_votes_of_all_nodes(void **state)
 {
     (void)state;
     struct court court;
@@ -159,7 +159,7 @@ static void two_bad_votes_are_brought_before_everybody(void **state)
     assert_int_equal(court.work.act_count, 1);
     assert_int_equal(court.work.acts[0].type, ACT_TRIP);
     assert_int_equal(court.work.acts[0].vote_count,
-                     3); /* who is idle could have objected */
+                     3); /* an idle node could have objected */
     take(&court);
     assert_int_equal(court.work.act_count, 0); /* one proposal at a time */
     arbiter_free(court.arbiter);
@@ -213,7 +213,7 @@ static void what_was_said_of_a_ramp_is_no_evidence_once_it_closed(void **state)
     arbiter_free(court.arbiter);
 }
 
-static void who_is_silent_or_from_elsewhere_counts_for_nothing(void **state)
+static void votes_from_silent_nodes_or_other_regions_are_ignored(void **state)
 {
     (void)state;
     struct court court;
@@ -231,7 +231,7 @@ static void who_is_silent_or_from_elsewhere_counts_for_nothing(void **state)
     arbiter_free(court.arbiter);
 }
 
-static void who_alone_sees_traffic_has_two_others_look(void **state)
+static void a_single_bad_vote_asks_two_other_nodes_to_check(void **state)
 {
     (void)state;
     struct court court;
@@ -248,7 +248,7 @@ static void who_alone_sees_traffic_has_two_others_look(void **state)
     arbiter_free(court.arbiter);
 }
 
-static void who_said_bad_a_while_ago_is_asked_to_look_again(void **state)
+static void a_node_with_a_stale_bad_vote_is_asked_to_check_again(void **state)
 {
     (void)state;
     struct court court;
@@ -332,7 +332,7 @@ static void the_way_back_is_by_claims_results_and_steps(void **state)
 }
 
 /* The state machine would refuse what they say, again and again. */
-static void who_has_left_holds_up_neither_a_probe_nor_a_ramp(void **state)
+static void a_removed_node_blocks_neither_a_probe_nor_a_ramp(void **state)
 {
     (void)state;
     const struct arbiter_node left[] = {{2, SLICE("eu"), true}, {3, SLICE("eu"), true}};
@@ -543,7 +543,7 @@ static void many_keys_go_by_batches_and_by_the_rate(void **state)
     arbiter_free(court.arbiter);
 }
 
-static void what_nobody_configured_is_dropped(void **state)
+static void a_vote_for_an_unconfigured_key_is_dropped(void **state)
 {
     (void)state;
     struct court court;
@@ -645,15 +645,15 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(votes_on_a_deleted_service_do_not_open_its_successor),
-        cmocka_unit_test(two_bad_votes_are_brought_before_everybody),
+        cmocka_unit_test(two_bad_votes_propose_a_trip_with_the_votes_of_all_nodes),
         cmocka_unit_test(a_new_leader_hears_everyone_first),
         cmocka_unit_test(what_was_said_of_a_ramp_is_no_evidence_once_it_closed),
-        cmocka_unit_test(who_is_silent_or_from_elsewhere_counts_for_nothing),
-        cmocka_unit_test(who_alone_sees_traffic_has_two_others_look),
-        cmocka_unit_test(who_said_bad_a_while_ago_is_asked_to_look_again),
+        cmocka_unit_test(votes_from_silent_nodes_or_other_regions_are_ignored),
+        cmocka_unit_test(a_single_bad_vote_asks_two_other_nodes_to_check),
+        cmocka_unit_test(a_node_with_a_stale_bad_vote_is_asked_to_check_again),
         cmocka_unit_test(a_vote_from_the_future_grows_old_all_the_same),
         cmocka_unit_test(the_way_back_is_by_claims_results_and_steps),
-        cmocka_unit_test(who_has_left_holds_up_neither_a_probe_nor_a_ramp),
+        cmocka_unit_test(a_removed_node_blocks_neither_a_probe_nor_a_ramp),
         cmocka_unit_test(a_record_is_kept_with_room_for_only_its_votes),
         cmocka_unit_test(an_old_claim_is_not_granted),
         cmocka_unit_test(a_result_that_comes_before_its_record_waits_for_it),
@@ -663,7 +663,7 @@ int main(void)
         cmocka_unit_test(what_is_configured_no_more_is_forgotten),
         cmocka_unit_test(what_a_region_without_nodes_had_open_is_forgotten),
         cmocka_unit_test(many_keys_go_by_batches_and_by_the_rate),
-        cmocka_unit_test(what_nobody_configured_is_dropped),
+        cmocka_unit_test(a_vote_for_an_unconfigured_key_is_dropped),
         cmocka_unit_test(a_failure_during_a_service_outage_makes_no_path_suspect),
         cmocka_unit_test(an_entry_that_opens_a_service_has_no_suspect_for_its_endpoint),
     };

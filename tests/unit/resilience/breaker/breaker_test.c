@@ -216,7 +216,7 @@ static void a_failure_stands_once_another_node_fails_too(void **state)
     assert_int_equal(life.breaker.next_ms, life.input.now_ms + 10000);
 }
 
-static void who_failed_alone_is_suspect_and_probes_no_more_for_a_minute(void **state)
+static void a_node_that_alone_fails_a_probe_is_suspect_for_a_minute(void **state)
 {
     (void)state;
     struct life life = life_new();
@@ -234,7 +234,7 @@ static void who_failed_alone_is_suspect_and_probes_no_more_for_a_minute(void **s
     assert_int_equal(claim(&life, 0, 3), BREAKER_CHANGED);
 }
 
-static void a_failure_that_nobody_tries_again_stands_after_ten_seconds(void **state)
+static void an_unconfirmed_probe_failure_counts_after_ten_seconds(void **state)
 {
     (void)state;
     struct life life = life_new();
@@ -254,7 +254,7 @@ static void a_failure_that_nobody_tries_again_stands_after_ten_seconds(void **st
     assert_int_equal(life.breaker.level, 1);
 }
 
-static void a_failure_stands_at_once_where_nobody_else_is(void **state)
+static void a_probe_failure_counts_at_once_without_other_nodes(void **state)
 {
     (void)state;
     struct life life = life_new();
@@ -650,9 +650,9 @@ int main(void)
         cmocka_unit_test(a_claim_is_granted_once_due_and_to_one_node_at_a_time),
         cmocka_unit_test(a_success_grants_the_next_probe_to_the_same_node),
         cmocka_unit_test(a_failure_stands_once_another_node_fails_too),
-        cmocka_unit_test(who_failed_alone_is_suspect_and_probes_no_more_for_a_minute),
-        cmocka_unit_test(a_failure_that_nobody_tries_again_stands_after_ten_seconds),
-        cmocka_unit_test(a_failure_stands_at_once_where_nobody_else_is),
+        cmocka_unit_test(a_node_that_alone_fails_a_probe_is_suspect_for_a_minute),
+        cmocka_unit_test(an_unconfirmed_probe_failure_counts_after_ten_seconds),
+        cmocka_unit_test(a_probe_failure_counts_at_once_without_other_nodes),
         cmocka_unit_test(a_ramp_holds_without_requests_and_goes_on_with_few),
         cmocka_unit_test(a_ramp_ends_by_the_same_evidence_only),
         cmocka_unit_test(doublings_are_forgotten_by_minutes_with_successes),

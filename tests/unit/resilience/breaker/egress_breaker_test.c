@@ -339,7 +339,7 @@ static void live_on(struct cast *cast, struct observer *observer, int lost, uint
     observer_turn(observer, &time);
 }
 
-static void who_is_well_again_does_not_wait_for_one_that_is_dead(void **state)
+static void recovered_services_do_not_wait_for_a_dead_one(void **state)
 {
     struct cast cast;
     struct observer *observer = lose_the_way(&cast, 6);
@@ -581,7 +581,7 @@ int main(void)
         cmocka_unit_test(it_closes_with_its_last_probe),
         cmocka_unit_test(there_is_one_verdict_instead_of_many),
         cmocka_unit_test(what_a_node_does_not_reach_is_cut_off_until_the_path_is_well),
-        cmocka_unit_test(who_is_well_again_does_not_wait_for_one_that_is_dead),
+        cmocka_unit_test(recovered_services_do_not_wait_for_a_dead_one),
         cmocka_unit_test(the_way_is_well_again_though_one_is_dead),
         cmocka_unit_test(what_recovered_by_its_own_verdict_is_not_cut_off_again),
         cmocka_unit_test(where_nothing_is_cut_off_any_service_tells),

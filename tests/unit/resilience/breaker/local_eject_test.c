@@ -67,7 +67,7 @@ static void the_first_success_takes_the_vote_back_and_three_end_it(void **state)
     assert_false(local_eject_is_on(&local_eject, 4000));
 }
 
-static void who_fails_on_after_one_success_is_voted_bad_again(void **state)
+static void an_endpoint_that_keeps_failing_after_one_success_is_bad_again(void **state)
 {
     struct local_eject local_eject = {0};
     (void)state;
@@ -88,7 +88,7 @@ int main(void)
         cmocka_unit_test(one_trial_goes_a_second),
         cmocka_unit_test(a_failed_trial_keeps_it),
         cmocka_unit_test(the_first_success_takes_the_vote_back_and_three_end_it),
-        cmocka_unit_test(who_fails_on_after_one_success_is_voted_bad_again),
+        cmocka_unit_test(an_endpoint_that_keeps_failing_after_one_success_is_bad_again),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -90,7 +90,7 @@ static void a_trial_a_second_ends_it_after_three_successes(void **state)
     assert_int_equal(shop->word.share, GW_SHARE_ALL);
 }
 
-static void who_failed_the_last_trial_does_not_get_the_next(void **state)
+static void the_client_that_failed_the_last_trial_does_not_get_the_next(void **state)
 {
     struct cast *c = *state;
     struct tag *shop = tag_of(c, "shop");
@@ -385,7 +385,7 @@ static void what_is_out_is_checked_by_leased_probes_alone(void **state)
     assert_true(observer_may_check(c->observer, SLICE("other/10.0.0.9:80")));
 }
 
-static void who_is_asked_looks_and_answers(void **state)
+static void a_node_asked_to_check_probes_and_votes(void **state)
 {
     struct cast *c = *state;
 
@@ -438,7 +438,7 @@ static void panic_counts_only_the_endpoints_of_the_region(void **state)
     assert_true(tag_of(c, "shop")->word.is_panic); /* 2 of 7, but 2 of the 3 here */
 }
 
-static void who_is_called_in_a_panic_speaks_for_the_service(void **state)
+static void in_panic_mode_endpoint_failures_count_for_the_service(void **state)
 {
     struct cast *c = *state;
     struct breaker breaker = opened(c);
@@ -683,7 +683,7 @@ int main(void)
         TEST(of_two_endpoints_the_failing_one_is_ejected_and_the_service_stays),
         TEST(a_bad_vote_is_repeated_and_a_good_one_is_not),
         TEST(a_trial_a_second_ends_it_after_three_successes),
-        TEST(who_failed_the_last_trial_does_not_get_the_next),
+        TEST(the_client_that_failed_the_last_trial_does_not_get_the_next),
         TEST(a_verdict_takes_the_place_of_the_local_eject),
         TEST(what_failed_before_the_ramp_is_no_evidence_against_it),
         TEST(one_client_is_not_the_only_one_because_a_state_is_new),
@@ -697,10 +697,10 @@ int main(void)
         TEST(a_ramp_is_told_as_it_gets_on_and_lets_one_call_a_second_through),
         TEST(a_check_that_fell_is_a_vote_until_it_rises),
         TEST(what_is_out_is_checked_by_leased_probes_alone),
-        TEST(who_is_asked_looks_and_answers),
+        TEST(a_node_asked_to_check_probes_and_votes),
         TEST(too_few_endpoints_are_a_panic),
         TEST(panic_counts_only_the_endpoints_of_the_region),
-        TEST(who_is_called_in_a_panic_speaks_for_the_service),
+        TEST(in_panic_mode_endpoint_failures_count_for_the_service),
         TEST(without_a_leader_a_node_goes_by_itself_after_three_seconds),
         TEST(a_breaker_of_scope_node_is_always_alone),
         TEST(workers_hear_of_a_drain_and_of_its_end),

@@ -21,7 +21,7 @@ static struct tally tally(unsigned nodes, const struct node_vote *votes, size_t 
                        &(struct tally_region){.nodes = nodes, .now_ms = NOW});
 }
 
-static void one_node_of_several_condemns_nobody(void **state)
+static void one_bad_vote_among_several_does_not_open_the_breaker(void **state)
 {
     (void)state;
     const struct node_vote votes[] = {vote(1, VOTE_BAD, 0), vote(2, VOTE_WELL, 0),
@@ -32,7 +32,7 @@ static void one_node_of_several_condemns_nobody(void **state)
     assert_int_equal(result.dissenter, 1);
 }
 
-static void two_that_are_most_of_those_who_see_traffic_do(void **state)
+static void two_bad_votes_open_it_as_a_majority_of_nodes_with_traffic(void **state)
 {
     (void)state;
     const struct node_vote idle[] = {vote(1, VOTE_BAD, 0), vote(2, VOTE_BAD, 100),
@@ -102,7 +102,7 @@ static void a_vote_from_the_future_is_of_now(void **state)
     assert_true(tally(2, votes, 2).is_open);
 }
 
-static void a_dissenter_is_a_minority_or_nobody(void **state)
+static void only_a_clear_minority_is_a_dissenter(void **state)
 {
     (void)state;
     const struct node_vote two[] = {vote(1, VOTE_BAD, 0), vote(2, VOTE_WELL, 0)};
@@ -142,14 +142,14 @@ static void everywhere_is_most_regions_and_two(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(one_node_of_several_condemns_nobody),
-        cmocka_unit_test(two_that_are_most_of_those_who_see_traffic_do),
+        cmocka_unit_test(one_bad_vote_among_several_does_not_open_the_breaker),
+        cmocka_unit_test(two_bad_votes_open_it_as_a_majority_of_nodes_with_traffic),
         cmocka_unit_test(the_only_node_of_a_region_is_enough_the_only_live_one_is_not),
         cmocka_unit_test(a_sole_observer_has_others_look),
         cmocka_unit_test(an_old_bad_vote_counts_while_the_check_fails_and_not_for_ever),
         cmocka_unit_test(what_was_seen_before_this_state_is_no_evidence_against_it),
         cmocka_unit_test(a_vote_from_the_future_is_of_now),
-        cmocka_unit_test(a_dissenter_is_a_minority_or_nobody),
+        cmocka_unit_test(only_a_clear_minority_is_a_dissenter),
         cmocka_unit_test(down_is_what_checks_say),
         cmocka_unit_test(everywhere_is_most_regions_and_two),
     };

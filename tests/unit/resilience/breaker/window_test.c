@@ -70,7 +70,7 @@ static void few_requests_need_five_failures_in_a_row(void **state)
     for (int i = 0; i < 4; i++)
         window_bad(&window, &rules, 1, i % 2 ? ALICE : BOB, 6000);
     assert_false(is_bad(&window, 6000));
-    /* However long it takes: who is asked once a minute is not well for that. */
+    /* Consecutive failures count however far apart they are, even one a minute. */
     window_bad(&window, &rules, 1, ALICE, 66000);
     assert_true(is_bad(&window, 66000));
 }
@@ -95,7 +95,7 @@ static void one_client_among_several_switches_nothing_off(void **state)
     window_bad(&window, &rules, 1000, ALICE, 1100);
     assert_false(is_bad(&window, 1100));
     assert_int_equal(sum_of(&window, 1100).failures, 1000);
-    /* Two who fail are two: each counts. */
+    /* With a second failing client, the failures of both count. */
     window_bad(&window, &rules, 10, CAROL, 1200);
     assert_true(is_bad(&window, 1200));
 }
@@ -141,7 +141,7 @@ static void a_run_that_follows_other_failures_closely_is_flaky(void **state)
     assert_int_equal(window.run_unreachable, 2);
 }
 
-static void failures_of_nobody_known_count_as_many(void **state)
+static void failures_without_a_known_client_count_as_separate_clients(void **state)
 {
     struct window window = {0};
     (void)state;
@@ -151,7 +151,7 @@ static void failures_of_nobody_known_count_as_many(void **state)
     assert_true(is_bad(&window, 1100));
 }
 
-/* More clients than slots, one of whom sends nine tenths of all failures. */
+/* More clients than slots. One client causes nine tenths of all failures. */
 static void a_loud_client_is_known_among_hundreds(void **state)
 {
     struct window window = {0};
@@ -258,7 +258,7 @@ int main(void)
         cmocka_unit_test(a_client_that_is_alone_is_believed),
         cmocka_unit_test(five_in_a_row_must_be_of_two_clients),
         cmocka_unit_test(a_run_that_follows_other_failures_closely_is_flaky),
-        cmocka_unit_test(failures_of_nobody_known_count_as_many),
+        cmocka_unit_test(failures_without_a_known_client_count_as_separate_clients),
         cmocka_unit_test(a_loud_client_is_known_among_hundreds),
         cmocka_unit_test(an_outage_that_all_see_is_bad_whatever_their_number),
         cmocka_unit_test(an_edited_window_begins_again),

@@ -33,7 +33,7 @@ static int found(void **state)
 }
 
 /* One of the others may be partitioned, and keep using its half. */
-static void who_joins_before_the_first_record_takes_from_nobody(void **state)
+static void a_node_that_joins_before_the_first_record_takes_no_share(void **state)
 {
     struct quota_node all[] = {nodes[0], nodes[1], nodes[2]};
 
@@ -236,7 +236,7 @@ static void a_region_has_its_fixed_share_and_no_more(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(who_joins_before_the_first_record_takes_from_nobody),
+        cmocka_unit_test(a_node_that_joins_before_the_first_record_takes_no_share),
         cmocka_unit_test_setup(a_node_has_no_floor_before_all_go_by_the_record, found),
         cmocka_unit_test_setup(a_range_moves_once_its_owner_has_surely_noticed, found),
         cmocka_unit_test_setup(a_record_comes_back_as_it_was, found),

@@ -103,7 +103,7 @@ static void plant(struct anomaly_sample *sample, enum plant what)
     const uint64_t requests = sample->requests;
 
     switch (what) {
-    case BURST: /* by everybody */
+    case BURST: /* from all clients */
         sample->requests *= 3;
         sample->errors *= 3;
         sample->denials *= 3;
@@ -289,7 +289,7 @@ static void what_one_client_does_is_found_within_half_a_minute(void **state)
             town.samples[8].errors = town.samples[8].requests / 2;
             town.samples[9].denials = town.samples[9].requests / 2;
             town.samples[10].latency_us *= 8;
-            town.samples[REGULARS].requests = 3000; /* of whom nothing is known */
+            town.samples[REGULARS].requests = 3000; /* a client without history */
             town.clients[REGULARS] = stranger;
             town_step();
             stranger = town.clients[REGULARS];
@@ -317,7 +317,7 @@ static void what_an_upstream_does_to_all_is_no_clients(void **state)
     assert_int_equal(found, 2); /* the route's */
 }
 
-static void who_comes_from_a_lost_region_floods_nobody(void **state)
+static void a_client_that_moves_from_a_lost_region_is_not_a_flood(void **state)
 {
     const uint32_t begins = town_settle(1);
 
@@ -413,7 +413,7 @@ int main(void)
         cmocka_unit_test(what_an_upstream_does_to_all_is_no_clients),
         cmocka_unit_test(a_shared_rise_throttles_no_client),
         cmocka_unit_test(a_client_that_stands_out_is_found),
-        cmocka_unit_test(who_comes_from_a_lost_region_floods_nobody),
+        cmocka_unit_test(a_client_that_moves_from_a_lost_region_is_not_a_flood),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -163,7 +163,7 @@ static void silence_and_an_evacuated_region_change_nothing(void **state)
     assert_int_equal(after(&world, 301), 1);
 }
 
-static void who_adds_nodes_is_not_told_to_take_them_away(void **state)
+static void added_nodes_are_not_scaled_down_before_the_cool_down(void **state)
 {
     struct world world = world_init(1); /* as a cluster begins */
 
@@ -219,7 +219,7 @@ int main(void)
         cmocka_unit_test(what_shrinking_causes_does_not_undo_it),
         cmocka_unit_test(bounds_hold_at_once),
         cmocka_unit_test(silence_and_an_evacuated_region_change_nothing),
-        cmocka_unit_test(who_adds_nodes_is_not_told_to_take_them_away),
+        cmocka_unit_test(added_nodes_are_not_scaled_down_before_the_cool_down),
         cmocka_unit_test(a_dead_node_is_not_one_wanted_less),
         cmocka_unit_test(as_many_are_wanted_as_bring_each_to_the_target),
         cmocka_unit_test(the_region_says_how_long_the_cool_down_is),

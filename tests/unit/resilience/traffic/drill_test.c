@@ -136,7 +136,7 @@ static void danger_ends_it_at_once(void **state)
     assert_int_equal(drill_check_end(&input), DRILL_REGION);
 }
 
-static void an_operator_who_is_silent_is_lost_but_none_need_be_there(void **state)
+static void a_silent_operator_ends_a_drill_but_an_operator_is_optional(void **state)
 {
     struct drill_input input = calm(10000);
 
@@ -205,7 +205,7 @@ int main(void)
         cmocka_unit_test(it_goes_on_until_its_time_is_over),
         cmocka_unit_test(errors_end_it_once_the_failover_had_its_time),
         cmocka_unit_test(danger_ends_it_at_once),
-        cmocka_unit_test(an_operator_who_is_silent_is_lost_but_none_need_be_there),
+        cmocka_unit_test(a_silent_operator_ends_a_drill_but_an_operator_is_optional),
         cmocka_unit_test(objectives_are_met_or_named),
         cmocka_unit_test(kinds_have_names),
         cmocka_unit_test(the_cluster_says_how_many_errors_end_it),

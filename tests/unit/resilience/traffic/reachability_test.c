@@ -40,7 +40,7 @@ static struct region_observation look(struct world *world, uint64_t pass_ms,
     return observation;
 }
 
-static void who_is_heard_is_well(void **state)
+static void a_reachable_region_is_healthy(void **state)
 {
     struct world world = world_init();
 
@@ -87,7 +87,7 @@ static void silence_counts_from_its_begin_and_ends_at_once(void **state)
     assert_int_equal(look(&world, 1000, SLICE("ap")).absent_ms, 1); /* another leader */
 }
 
-static void who_fails_is_present_but_not_well(void **state)
+static void a_failing_region_is_present_but_unhealthy(void **state)
 {
     struct world world = world_init();
 
@@ -120,7 +120,7 @@ static void on_the_way_back_one_more_service_that_is_out_is_too_many(void **stat
     assert_false(look(&world, 1000, SLICE("us")).is_well);
 }
 
-static void who_has_no_gateway_yet_is_not_missed(void **state)
+static void a_region_without_a_gateway_yet_is_not_absent(void **state)
 {
     struct world world = world_init();
 
@@ -140,11 +140,11 @@ static void who_has_no_gateway_yet_is_not_missed(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(who_is_heard_is_well),
+        cmocka_unit_test(a_reachable_region_is_healthy),
         cmocka_unit_test(one_hop_is_enough),
         cmocka_unit_test(silence_counts_from_its_begin_and_ends_at_once),
-        cmocka_unit_test(who_has_no_gateway_yet_is_not_missed),
-        cmocka_unit_test(who_fails_is_present_but_not_well),
+        cmocka_unit_test(a_region_without_a_gateway_yet_is_not_absent),
+        cmocka_unit_test(a_failing_region_is_present_but_unhealthy),
         cmocka_unit_test(on_the_way_back_one_more_service_that_is_out_is_too_many),
     };
 

@@ -187,7 +187,7 @@ static void trouble_on_the_way_back_sends_it_away_at_once(void **state)
     assert_int_equal(phase(&world, 1), REGION_EVACUATED);
 }
 
-static void who_flaps_is_evacuated_but_returns_late(void **state)
+static void a_flapping_region_is_evacuated_at_once_but_returns_late(void **state)
 {
     struct world world;
 
@@ -233,7 +233,7 @@ static void the_last_well_region_takes_over_whatever_it_was(void **state)
     assert_int_equal(phase(&world, 1), REGION_EVACUATED);
 }
 
-static void where_all_are_accused_nobody_moves(void **state)
+static void no_region_is_evacuated_when_all_are_absent(void **state)
 {
     struct world world;
 
@@ -302,7 +302,7 @@ static void orders_that_are_not_safe_are_refused_with_a_reason(void **state)
     assert_int_equal(order(&world, REGION_RESTORE, 1, false, &err), GW_CONFLICT);
 }
 
-static void a_deleted_region_leaves_nobody_without_traffic(void **state)
+static void deleting_the_last_active_region_activates_another(void **state)
 {
     struct world world;
     struct error err;
@@ -346,7 +346,7 @@ static void check(const struct world *world, uint64_t seed, int step)
                  (unsigned long long)seed, step, has_active, has_well, is_served);
 }
 
-static void whatever_happens_somebody_who_is_well_serves(void **state)
+static void a_healthy_region_serves_after_any_sequence_of_events(void **state)
 {
     struct error err;
 
@@ -387,7 +387,7 @@ static void whatever_happens_somebody_who_is_well_serves(void **state)
     }
 }
 
-static void a_dead_region_has_no_room_for_anybody(void **state)
+static void a_dead_region_provides_no_capacity_for_an_evacuation(void **state)
 {
     struct world world;
     struct error err = ERROR_NONE;
@@ -514,16 +514,16 @@ int main(void)
         cmocka_unit_test(an_absent_region_is_evacuated_after_its_time),
         cmocka_unit_test(it_comes_back_by_steps_once_it_was_clean),
         cmocka_unit_test(trouble_on_the_way_back_sends_it_away_at_once),
-        cmocka_unit_test(who_flaps_is_evacuated_but_returns_late),
+        cmocka_unit_test(a_flapping_region_is_evacuated_at_once_but_returns_late),
         cmocka_unit_test(the_last_well_region_takes_over_whatever_it_was),
-        cmocka_unit_test(where_all_are_accused_nobody_moves),
+        cmocka_unit_test(no_region_is_evacuated_when_all_are_absent),
         cmocka_unit_test(two_regions_without_a_witness_wait_for_a_person),
         cmocka_unit_test(a_drain_ends_without_the_regions_help),
         cmocka_unit_test(orders_that_are_not_safe_are_refused_with_a_reason),
-        cmocka_unit_test(a_deleted_region_leaves_nobody_without_traffic),
+        cmocka_unit_test(deleting_the_last_active_region_activates_another),
         cmocka_unit_test(sights_that_make_no_sense_change_nothing),
-        cmocka_unit_test(whatever_happens_somebody_who_is_well_serves),
-        cmocka_unit_test(a_dead_region_has_no_room_for_anybody),
+        cmocka_unit_test(a_healthy_region_serves_after_any_sequence_of_events),
+        cmocka_unit_test(a_dead_region_provides_no_capacity_for_an_evacuation),
         cmocka_unit_test(the_next_change_comes_when_it_was_foretold),
     };
 

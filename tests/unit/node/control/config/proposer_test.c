@@ -213,7 +213,7 @@ static void a_wrong_write_never_reaches_the_log(void **state)
     struct wish *wish = request_apply(REGION_AFTER("us", "nowhere"));
     submit(wish);
     pass_barrier();
-    /* That there is no such Region, only one who leads still can say. */
+    /* Only a node that is still the leader can say that the Region does not exist. */
     assert_false(wish->done);
     assert_int_equal(call_count, 1);
     assert_int_equal(calls[0]->type, MEMBER_BARRIER);

@@ -80,7 +80,7 @@ static enum result ask_by_certificate(const char *name, const char *subject)
                      NOW_MS, &rights, &err);
 }
 
-static void who_opens_the_socket_is_admin(void **state)
+static void a_client_of_the_admin_socket_has_the_admin_role(void **state)
 {
     (void)state;
     assert_int_equal(
@@ -106,7 +106,7 @@ static void a_token_is_its_admins_until_it_expires(void **state)
     assert_int_equal(ask_by_token("secret", &home), GW_UNAUTHORISED);
 }
 
-static void sources_say_where_he_may_come_from(void **state)
+static void sources_restrict_the_addresses_of_an_admin(void **state)
 {
     char spec[512];
 
@@ -220,7 +220,7 @@ static void only_bearer_is_a_token(void **state)
     assert_true(rbac_read_bearer(SLICE("Bearer "), &text) && text.data != NULL);
 }
 
-static void who_tries_tokens_has_to_wait(void **state)
+static void an_address_is_throttled_after_wrong_tokens(void **state)
 {
     static struct login_throttle login_throttle;
 
@@ -237,8 +237,8 @@ static void who_tries_tokens_has_to_wait(void **state)
     assert_int_equal(login_throttle.limited_total, 2);
 }
 
-/* Every address of the API stands here with its least role: who adds one decides who may.
- */
+/* Every API path is listed here with its minimum role, so a new path needs an explicit
+ * decision. */
 static void each_address_takes_a_role(void **state)
 {
     static const struct {
@@ -335,9 +335,11 @@ static void each_address_takes_a_role(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(who_opens_the_socket_is_admin, begin, end),
+        cmocka_unit_test_setup_teardown(a_client_of_the_admin_socket_has_the_admin_role,
+                                        begin, end),
         cmocka_unit_test_setup_teardown(a_token_is_its_admins_until_it_expires, begin, end),
-        cmocka_unit_test_setup_teardown(sources_say_where_he_may_come_from, begin, end),
+        cmocka_unit_test_setup_teardown(sources_restrict_the_addresses_of_an_admin, begin,
+                                        end),
         cmocka_unit_test_setup_teardown(
             the_first_certificate_is_admin_until_an_admin_says_otherwise, begin, end),
         cmocka_unit_test_setup_teardown(other_certificates_need_an_admin_that_lists_them,
@@ -345,7 +347,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(writes_are_limited_by_role_and_kinds, begin, end),
         cmocka_unit_test_setup_teardown(the_last_admin_stays, begin, end),
         cmocka_unit_test(only_bearer_is_a_token),
-        cmocka_unit_test_setup_teardown(who_tries_tokens_has_to_wait, begin, end),
+        cmocka_unit_test_setup_teardown(an_address_is_throttled_after_wrong_tokens, begin,
+                                        end),
         cmocka_unit_test(each_address_takes_a_role),
     };
 

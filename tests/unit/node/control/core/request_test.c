@@ -129,7 +129,7 @@ static void too_many_path_parts_match_nothing(void **state)
     buffer_deinit(&payload);
 }
 
-static void who_names_no_rights_has_none_once_there_are_roles(void **state)
+static void a_request_without_rights_is_rejected_once_roles_exist(void **state)
 {
     const struct request sent = {.method = SLICE("GET"), .path = SLICE("/v1/snapshot")};
     struct request got = {.control = &control};
@@ -156,7 +156,8 @@ int main(void)
         cmocka_unit_test_setup(every_cut_of_a_request_is_refused, begin),
         cmocka_unit_test_setup(random_bytes_never_get_through_half, begin),
         cmocka_unit_test_setup(too_many_path_parts_match_nothing, begin),
-        cmocka_unit_test_setup(who_names_no_rights_has_none_once_there_are_roles, begin),
+        cmocka_unit_test_setup(a_request_without_rights_is_rejected_once_roles_exist,
+                               begin),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

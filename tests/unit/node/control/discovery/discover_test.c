@@ -387,7 +387,7 @@ static void what_is_too_long_for_a_datagram_comes_by_tcp(void **state)
     assert_int_equal(discover_counts(w->discover)->addresses_dropped, 16);
 }
 
-static void a_name_nobody_wants_is_forgotten(void **state)
+static void an_unused_name_is_forgotten(void **state)
 {
     struct world *w = *state;
 
@@ -428,7 +428,7 @@ static bool take_news(void *owner, struct slice name, bool is_srv,
     return true;
 }
 
-static void who_resolves_serves_what_it_found_once_all_do(void **state)
+static void the_resolver_serves_its_result_only_after_agreement(void **state)
 {
     struct world *w = *state;
     struct accord accord = {.index = 0};
@@ -472,7 +472,7 @@ static void as_many_names_as_apply_accepts_get_their_endpoints(void **state)
     buffer_deinit(&text);
 }
 
-static void who_follows_asks_nobody(void **state)
+static void a_follower_uses_the_agreed_result_and_sends_no_queries(void **state)
 {
     struct world *w = *state;
     struct accord accord = {.index = 0};
@@ -528,9 +528,9 @@ int main(void)
         TEST(without_addresses_the_next_priority_counts),
         TEST(a_target_that_fails_keeps_its_addresses),
         TEST(what_is_too_long_for_a_datagram_comes_by_tcp),
-        TEST(a_name_nobody_wants_is_forgotten),
-        TEST(who_resolves_serves_what_it_found_once_all_do),
-        TEST(who_follows_asks_nobody),
+        TEST(an_unused_name_is_forgotten),
+        TEST(the_resolver_serves_its_result_only_after_agreement),
+        TEST(a_follower_uses_the_agreed_result_and_sends_no_queries),
         TEST(as_many_names_as_apply_accepts_get_their_endpoints),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

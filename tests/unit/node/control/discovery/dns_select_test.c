@@ -34,7 +34,7 @@ static void alone_the_own_answer_counts(void **state)
     assert_false(dns_select_has_unrecorded(&accord, DISCOVER_ALONE));
 }
 
-static void who_resolves_serves_a_response_once_it_is_agreed(void **state)
+static void the_resolver_serves_a_response_once_it_is_agreed(void **state)
 {
     struct dns_select accord = {.index = 0};
     struct discover_set first = one(1), second = one(2);
@@ -63,7 +63,7 @@ static void a_response_of_an_earlier_lease_is_no_news(void **state)
     assert_false(dns_select_has_unrecorded(&accord, DISCOVER_RESOLVES));
 }
 
-static void who_comes_back_keeps_what_he_found_for_a_moment(void **state)
+static void a_reconnected_node_briefly_keeps_its_own_result(void **state)
 {
     struct dns_select accord = {.index = 0};
     struct discover_set first = one(1), second = one(2);
@@ -114,9 +114,9 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(alone_the_own_answer_counts),
-        cmocka_unit_test(who_resolves_serves_a_response_once_it_is_agreed),
+        cmocka_unit_test(the_resolver_serves_a_response_once_it_is_agreed),
         cmocka_unit_test(a_response_of_an_earlier_lease_is_no_news),
-        cmocka_unit_test(who_comes_back_keeps_what_he_found_for_a_moment),
+        cmocka_unit_test(a_reconnected_node_briefly_keeps_its_own_result),
         cmocka_unit_test(what_is_agreed_again_ends_that_moment),
         cmocka_unit_test(without_an_accord_what_there_was_stays),
     };

@@ -148,7 +148,7 @@ static void without_an_url_the_issuer_says_where_they_are(void **state)
     assert_true(knows("a"));
 }
 
-static void keys_are_refreshed_though_nobody_misses_any(void **state)
+static void keys_are_refreshed_even_when_none_is_missing(void **state)
 {
     (void)state;
     begin(URL ", refresh: 3m");
@@ -346,7 +346,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(keys_are_fetched_from_the_url, end),
         cmocka_unit_test_teardown(without_an_url_the_issuer_says_where_they_are, end),
-        cmocka_unit_test_teardown(keys_are_refreshed_though_nobody_misses_any, end),
+        cmocka_unit_test_teardown(keys_are_refreshed_even_when_none_is_missing, end),
         cmocka_unit_test_teardown(an_unknown_key_has_them_fetched_but_not_at_once, end),
         cmocka_unit_test_teardown(while_the_issuer_fails_its_keys_are_used_for_a_time, end),
         cmocka_unit_test_teardown(an_issuer_is_waited_for_until_the_timeout, end),

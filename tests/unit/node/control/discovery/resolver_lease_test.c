@@ -24,7 +24,7 @@ static void each_region_has_one_of_its_own(void **state)
     assert_int_equal(resolver_leases_of(&leases, SLICE("ap")), 0);
 }
 
-static void it_stays_who_it_is_until_it_is_gone(void **state)
+static void the_resolver_keeps_its_lease_while_it_is_eligible(void **state)
 {
     struct resolver_candidate nodes[] = {
         {1, EU, true, false}, {2, EU, true, false}, {3, EU, true, false}};
@@ -37,12 +37,12 @@ static void it_stays_who_it_is_until_it_is_gone(void **state)
     assert_true(resolver_leases_update(&leases, nodes, 3));
     uint64_t second = resolver_leases_of(&leases, EU);
     assert_true(second != 0 && second != first);
-    nodes[first - 1].is_eligible = true; /* who comes back does not take it back */
+    nodes[first - 1].is_eligible = true; /* it does not get the lease back */
     assert_false(resolver_leases_update(&leases, nodes, 3));
     assert_int_equal(resolver_leases_of(&leases, EU), second);
 }
 
-static void who_gets_no_answers_gives_it_on_to_who_may(void **state)
+static void a_failing_resolver_passes_its_lease_to_a_working_node(void **state)
 {
     struct resolver_candidate nodes[] = {{1, EU, true, false}, {2, EU, true, false}};
     struct resolver_leases leases = {.count = 0};
@@ -75,8 +75,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_region_has_one_of_its_own),
-        cmocka_unit_test(it_stays_who_it_is_until_it_is_gone),
-        cmocka_unit_test(who_gets_no_answers_gives_it_on_to_who_may),
+        cmocka_unit_test(the_resolver_keeps_its_lease_while_it_is_eligible),
+        cmocka_unit_test(a_failing_resolver_passes_its_lease_to_a_working_node),
         cmocka_unit_test(without_nodes_a_region_has_none),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

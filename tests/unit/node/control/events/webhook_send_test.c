@@ -140,7 +140,7 @@ static void time_and_body_are_signed_with_its_secret(void **state)
     buffer_deinit(&ours);
 }
 
-static void who_does_not_answer_within_the_timeout_is_tried_again(void **state)
+static void a_delivery_that_times_out_is_retried(void **state)
 {
     (void)state;
     begin(URL ", timeout: 20s");
@@ -233,8 +233,7 @@ int main(void)
         cmocka_unit_test_teardown(its_headers_go_along, end),
         cmocka_unit_test_teardown(of_too_many_webhooks_the_oldest_get_events, end),
         cmocka_unit_test_teardown(time_and_body_are_signed_with_its_secret, end),
-        cmocka_unit_test_teardown(who_does_not_answer_within_the_timeout_is_tried_again,
-                                  end),
+        cmocka_unit_test_teardown(a_delivery_that_times_out_is_retried, end),
         cmocka_unit_test_teardown(the_wait_doubles_from_a_second_to_five_minutes, end),
         cmocka_unit_test_teardown(after_its_retries_an_event_is_dropped_and_counted, end),
         cmocka_unit_test_teardown(retry_after_delays_the_retry_and_the_next_event, end),

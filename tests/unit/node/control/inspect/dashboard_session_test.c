@@ -71,7 +71,7 @@ static void a_session_ends_by_time_and_by_its_owner(void **state)
                                        1000 + DASHBOARD_SESSION_MS, &grounds));
 }
 
-static void what_is_no_secret_finds_nobody(void **state)
+static void an_empty_or_zero_secret_finds_no_session(void **state)
 {
     (void)state;
     char zeros[DASHBOARD_SECRET_SIZE];
@@ -107,7 +107,7 @@ int main(void)
         cmocka_unit_test_setup(a_code_is_good_for_a_while_only, setup),
         cmocka_unit_test_setup(a_code_is_no_cookie, setup),
         cmocka_unit_test_setup(a_session_ends_by_time_and_by_its_owner, setup),
-        cmocka_unit_test_setup(what_is_no_secret_finds_nobody, setup),
+        cmocka_unit_test_setup(an_empty_or_zero_secret_finds_no_session, setup),
         cmocka_unit_test_setup(above_the_limit_the_one_that_ends_first_goes, setup),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -83,7 +83,7 @@ static void what_fails_comes_first(void **state)
     assert_true(sick < strstr(text, "\"name\":\"busy\""));
 }
 
-static void who_was_called_off_has_not_failed(void **state)
+static void a_cancelled_attempt_is_not_counted_as_failed(void **state)
 {
     struct buffer labels;
 
@@ -157,7 +157,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(what_was_before_the_first_look_is_no_rate),
         TEST(what_fails_comes_first),
-        TEST(who_was_called_off_has_not_failed),
+        TEST(a_cancelled_attempt_is_not_counted_as_failed),
         TEST(a_rate_fades_when_requests_cease),
         TEST(latency_is_read_out_of_the_buckets),
         TEST(a_name_comes_out_as_it_went_in),

@@ -123,7 +123,7 @@ static void the_name_that_is_asked_for_and_believed_is_sni(void **state)
         &options, SERVICE("tls: {sni: other.example, " CA "}"), shop.certificate_file)));
 }
 
-static void only_who_the_authority_vouches_for_is_believed(void **state)
+static void only_a_server_certificate_from_the_ca_is_accepted(void **state)
 {
     (void)state;
     assert_true(shakes_hands(compiled(&options, SERVICE("tls: {sni: shop.example, " CA "}"),
@@ -163,7 +163,7 @@ static void a_server_of_an_older_version_than_the_oldest_is_not_called(void **st
         shakes_hands(compiled(&options, SERVICE("tls: {verify: none, minVersion: 1.3}"))));
 }
 
-static void a_server_that_asks_who_requests_is_shown_the_certificate(void **state)
+static void the_client_certificate_is_sent_to_a_server_that_requires_one(void **state)
 {
     (void)state;
     X509_STORE_add_cert(SSL_CTX_get_cert_store(server_rules), stranger.certificate);
@@ -178,7 +178,7 @@ static void a_server_that_asks_who_requests_is_shown_the_certificate(void **stat
     assert_int_equal(X509_cmp(SSL_get0_peer_certificate(server), stranger.certificate), 0);
 }
 
-static void checks_by_https_of_a_plain_service_believe_anybody(void **state)
+static void https_checks_of_a_plain_service_accept_any_certificate(void **state)
 {
     (void)state;
     assert_true(shakes_hands(
@@ -192,11 +192,11 @@ int main(void)
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
     const struct CMUnitTest tests[] = {
         TEST(the_name_that_is_asked_for_and_believed_is_sni),
-        TEST(only_who_the_authority_vouches_for_is_believed),
+        TEST(only_a_server_certificate_from_the_ca_is_accepted),
         TEST(name_and_chain_are_verified_or_the_chain_or_nothing),
         TEST(a_server_of_an_older_version_than_the_oldest_is_not_called),
-        TEST(a_server_that_asks_who_requests_is_shown_the_certificate),
-        TEST(checks_by_https_of_a_plain_service_believe_anybody),
+        TEST(the_client_certificate_is_sent_to_a_server_that_requires_one),
+        TEST(https_checks_of_a_plain_service_accept_any_certificate),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -191,7 +191,7 @@ static enum result evacuate_with(uint64_t load)
                          now_ms, &err);
 }
 
-static void nobody_is_evacuated_into_a_region_without_the_capacity(void **state)
+static void an_evacuation_is_refused_without_enough_remaining_capacity(void **state)
 {
     (void)state;
     begin(REGIONS("capacity: 6000/1m", ""));
@@ -222,7 +222,7 @@ int main(void)
         TEST(it_is_held_back_until_the_penalty_is_below_reuse),
         TEST(the_penalty_halves_in_a_half_life),
         TEST(the_cap_bounds_how_long_it_is_held_back),
-        TEST(nobody_is_evacuated_into_a_region_without_the_capacity),
+        TEST(an_evacuation_is_refused_without_enough_remaining_capacity),
         TEST(a_tiny_capacity_is_known_and_a_huge_one_stops_no_failover),
     };
 

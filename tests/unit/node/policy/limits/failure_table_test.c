@@ -41,7 +41,7 @@ static void fail_from(const char *ip, uint64_t now_ms)
     failure_table_add(&failures, &plan, bytes, is_ip6, now_ms);
 }
 
-static void who_fails_too_often_within_the_window_is_handed_over(void **state)
+static void too_many_failures_within_the_window_make_a_ban_candidate(void **state)
 {
     struct ban_candidate strike;
 
@@ -92,7 +92,7 @@ static void a_network_of_ipv6_is_one_client(void **state)
     assert_int_equal(strike.client.bits, 32);
 }
 
-static void a_million_who_fail_once_push_out_nobody_who_goes_on(void **state)
+static void a_million_single_failures_do_not_evict_a_repeating_client(void **state)
 {
     struct ban_candidate strike;
     uint8_t ip[4];
@@ -158,12 +158,12 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(
-            who_fails_too_often_within_the_window_is_handed_over, start, end),
+            too_many_failures_within_the_window_make_a_ban_candidate, start, end),
         cmocka_unit_test_setup_teardown(what_is_older_than_the_window_never_counts, start,
                                         end),
         cmocka_unit_test_setup_teardown(a_network_of_ipv6_is_one_client, start, end),
-        cmocka_unit_test_setup_teardown(a_million_who_fail_once_push_out_nobody_who_goes_on,
-                                        start, end),
+        cmocka_unit_test_setup_teardown(
+            a_million_single_failures_do_not_evict_a_repeating_client, start, end),
         cmocka_unit_test_setup_teardown(a_full_tray_is_counted, start, end),
         cmocka_unit_test_setup_teardown(threads_count_together, start, end),
     };

@@ -38,7 +38,7 @@ static void so_many_are_let_in_and_no_more(void **state)
     assert_false(in_flight_table_enter(&crowd, KEY, 3, &other));
 }
 
-static void who_finds_no_place_is_not_counted(void **state)
+static void a_key_without_a_free_slot_is_admitted_uncounted(void **state)
 {
     in_flight_table_place *place;
     (void)state;
@@ -88,7 +88,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(so_many_are_let_in_and_no_more, start, end),
-        cmocka_unit_test_setup_teardown(who_finds_no_place_is_not_counted, start, end),
+        cmocka_unit_test_setup_teardown(a_key_without_a_free_slot_is_admitted_uncounted,
+                                        start, end),
         cmocka_unit_test_setup_teardown(threads_share_one_limit, start, end),
     };
     return cmocka_run_group_tests_name("crowd", tests, NULL, NULL);

@@ -90,7 +90,7 @@ static void tokens_come_with_a_grant_and_go_back(void **state)
     assert_int_equal(admit(&strict, 9000), 0);
 }
 
-static void who_is_quiet_gives_back_and_is_forgotten(void **state)
+static void an_idle_key_returns_its_share_and_is_forgotten(void **state)
 {
     struct quota_client *asker = quota_client_new(&table, 3);
     struct quota_ask asks[4];
@@ -124,8 +124,8 @@ int main(void)
                                         set_up, tear_down),
         cmocka_unit_test_setup_teardown(tokens_come_with_a_grant_and_go_back, set_up,
                                         tear_down),
-        cmocka_unit_test_setup_teardown(who_is_quiet_gives_back_and_is_forgotten, set_up,
-                                        tear_down),
+        cmocka_unit_test_setup_teardown(an_idle_key_returns_its_share_and_is_forgotten,
+                                        set_up, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -95,7 +95,7 @@ static void a_refused_call_costs_nothing(void **state)
     assert_true(call(&ten_a_second, 7, SECOND + SECOND / 10));
 }
 
-static void a_tighter_limit_holds_for_who_came_under_the_wider(void **state)
+static void a_tighter_limit_applies_to_keys_admitted_under_the_old_one(void **state)
 {
     const struct rate_rule one_a_second = {.interval_ns = SECOND, .burst = 1};
     (void)state;
@@ -161,8 +161,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_response_says_what_is_left_and_when_to_come_again,
                                         start, end),
         cmocka_unit_test_setup_teardown(a_refused_call_costs_nothing, start, end),
-        cmocka_unit_test_setup_teardown(a_tighter_limit_holds_for_who_came_under_the_wider,
-                                        start, end),
+        cmocka_unit_test_setup_teardown(
+            a_tighter_limit_applies_to_keys_admitted_under_the_old_one, start, end),
         cmocka_unit_test_setup_teardown(
             the_client_nearest_to_its_end_gives_way_and_is_counted, start, end),
         cmocka_unit_test_setup_teardown(threads_share_one_limit_to_the_request, start, end),

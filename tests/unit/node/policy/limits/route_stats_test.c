@@ -63,7 +63,7 @@ static void as_many_routes_as_apply_accepts_are_counted(void **state)
     }
 }
 
-static void who_asks_most_is_found_among_many(void **state)
+static void the_busiest_client_is_found_among_many(void **state)
 {
     struct anomaly_sample sample;
     struct rng rng;
@@ -81,7 +81,7 @@ static void who_asks_most_is_found_among_many(void **state)
     assert_true(sample.client < 100);
 }
 
-static void a_million_strangers_push_out_no_client_who_goes_on(void **state)
+static void a_million_one_time_clients_do_not_evict_a_regular_one(void **state)
 {
     static const uint8_t regular[16] = {0x20, 0x01, 0x0d, 0xb8, [15] = 1},
                          late[4] = {192, 0, 2, 7};
@@ -116,9 +116,10 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup(what_came_is_taken_once, begin),
-        cmocka_unit_test_setup(who_asks_most_is_found_among_many, begin),
+        cmocka_unit_test_setup(the_busiest_client_is_found_among_many, begin),
         cmocka_unit_test_setup(as_many_routes_as_apply_accepts_are_counted, begin),
-        cmocka_unit_test_setup(a_million_strangers_push_out_no_client_who_goes_on, begin),
+        cmocka_unit_test_setup(a_million_one_time_clients_do_not_evict_a_regular_one,
+                               begin),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -165,7 +165,7 @@ static void reports_of_other_periods_are_not_counted(void **state)
     assert_int_equal(admitted(quota(10, 23), KEY, 10), 7);
 }
 
-static void a_flood_of_keys_refuses_nobody_and_frees_no_heavy_user(void **state)
+static void a_flood_of_keys_is_admitted_and_evicts_no_heavy_user(void **state)
 {
     (void)state;
     assert_int_equal(admitted(quota(3, 5), KEY, 10), 3);
@@ -252,7 +252,7 @@ int main(void)
         TEST(the_first_request_under_a_short_window_replaces_the_checkpoint),
         TEST(a_quota_starts_again_with_its_next_period),
         TEST(reports_of_other_periods_are_not_counted),
-        TEST(a_flood_of_keys_refuses_nobody_and_frees_no_heavy_user),
+        TEST(a_flood_of_keys_is_admitted_and_evicts_no_heavy_user),
         TEST(a_region_has_its_share_unless_the_limit_is_too_small),
         TEST(threads_share_one_bucket_exactly),
         TEST(a_checkpoint_page_is_bounded_keeps_heavy_users_and_expires),

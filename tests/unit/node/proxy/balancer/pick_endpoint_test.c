@@ -99,7 +99,7 @@ static void took(uint32_t index, uint64_t us)
     endpoint_live_end(scene.lives[index], scene.now_us, us, 0);
 }
 
-/* Who gets all calls, one after another as each goes down, by their initials. */
+/* Asserts which endpoint gets all requests as each goes down in turn, by initials. */
 static void assert_order(const char *wanted)
 {
     char order[ENDPOINTS + 1] = "";
@@ -139,7 +139,7 @@ static void each_way_of_balancing_heeds_something_else(void **state)
     assert_in_range(in_turn, 30, 70);
 }
 
-static void requests_go_by_weight_and_none_to_who_has_none(void **state)
+static void requests_follow_the_weights_and_weight_0_gets_none(void **state)
 {
     (void)state;
     configure(
@@ -150,7 +150,7 @@ static void requests_go_by_weight_and_none_to_who_has_none(void **state)
 }
 
 /* Eight times as slow as the other: a little more than e², so a little over two decays. */
-static void who_was_slow_is_called_again_as_that_is_forgotten(void **state)
+static void a_slow_endpoint_is_picked_again_as_its_latency_decays(void **state)
 {
     (void)state;
     configure(PAIR("ewmaDecay: 2s"));
@@ -332,8 +332,8 @@ int main(void)
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
     const struct CMUnitTest tests[] = {
         TEST(each_way_of_balancing_heeds_something_else),
-        TEST(requests_go_by_weight_and_none_to_who_has_none),
-        TEST(who_was_slow_is_called_again_as_that_is_forgotten),
+        TEST(requests_follow_the_weights_and_weight_0_gets_none),
+        TEST(a_slow_endpoint_is_picked_again_as_its_latency_decays),
         TEST(a_hot_key_stays_until_its_endpoint_is_over_the_bound),
         TEST(a_new_endpoint_starts_from_its_share_and_takes_its_time),
         TEST(requests_stay_in_the_zone_then_in_the_region_then_fail_over),

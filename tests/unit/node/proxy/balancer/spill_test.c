@@ -47,7 +47,7 @@ static void requests_leave_where_spill_times_the_healthy_share_is_below_all(void
     assert_in_range(stay_with("spill: 62.5%"), 1, CALLS - 1);
 }
 
-static void without_spill_all_stay_while_anybody_is_up(void **state)
+static void without_spill_requests_stay_local_while_an_endpoint_is_up(void **state)
 {
     (void)state;
     assert_int_equal(stay_with("spill: 0%"), CALLS);
@@ -57,7 +57,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(requests_leave_where_spill_times_the_healthy_share_is_below_all),
-        cmocka_unit_test(without_spill_all_stay_while_anybody_is_up),
+        cmocka_unit_test(without_spill_requests_stay_local_while_an_endpoint_is_up),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

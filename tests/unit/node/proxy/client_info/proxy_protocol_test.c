@@ -104,7 +104,7 @@ static void a_trusted_proxy_that_says_nothing_is_closed_and_counted(void **state
     eventually(gateway_metric(&gateway, series) == before + 1);
 }
 
-static void nobody_else_is_believed(void **state)
+static void a_header_from_an_untrusted_address_is_rejected(void **state)
 {
     struct visitor visitor;
     struct answer answer;
@@ -129,7 +129,7 @@ int main(void)
         cmocka_unit_test(a_header_may_come_byte_by_byte),
         cmocka_unit_test(a_connection_of_the_proxy_itself_speaks_for_itself),
         cmocka_unit_test(a_trusted_proxy_that_says_nothing_is_closed_and_counted),
-        cmocka_unit_test(nobody_else_is_believed),
+        cmocka_unit_test(a_header_from_an_untrusted_address_is_rejected),
     };
     return cmocka_run_group_tests(tests, set_up, tear_down);
 }

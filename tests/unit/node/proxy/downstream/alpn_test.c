@@ -169,7 +169,7 @@ static void an_upstream_that_chooses_http2_is_called_by_it(void **state)
 }
 
 /* HTTP/2 has no Upgrade: a WebSocket must get a connection of HTTP/1.1. */
-static void who_wants_to_upgrade_is_not_offered_http2(void **state)
+static void an_upgrade_request_does_not_offer_http2_to_the_upstream(void **state)
 {
     struct visitor visitor;
     struct answer answer;
@@ -218,7 +218,7 @@ int main(void)
 #define STORY(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
     const struct CMUnitTest tests[] = {
         STORY(an_upstream_that_chooses_http2_is_called_by_it),
-        STORY(who_wants_to_upgrade_is_not_offered_http2),
+        STORY(an_upgrade_request_does_not_offer_http2_to_the_upstream),
         STORY(a_connection_begun_by_old_rules_serves_no_more_requests),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

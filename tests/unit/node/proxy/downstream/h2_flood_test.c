@@ -13,7 +13,7 @@
 
 static struct origin origin;
 static struct gateway gateway;
-static struct guest other; /* who must not notice */
+static struct guest other; /* a client that the floods must not affect */
 static int still_fd;       /* never accepts, so requests to it wait */
 
 static const char *yaml_of(uint16_t port)
@@ -341,7 +341,7 @@ static void settings_that_change_windows(unsigned i)
     frame(NGHTTP2_SETTINGS, 0, 0, small, 6);
 }
 
-static void settings_nobody_waits_for(unsigned i)
+static void unsolicited_settings_acks(unsigned i)
 {
     (void)i;
     frame(NGHTTP2_SETTINGS, NGHTTP2_FLAG_ACK, 0, NULL, 0);
@@ -393,7 +393,7 @@ static void priority_updates(unsigned i)
     frame(0x10, 0, 0, "\0\0\0\x01u=1", 7);
 }
 
-static void frames_nobody_knows(unsigned i)
+static void frames_of_unknown_type(unsigned i)
 {
     (void)i;
     frame(0xfa, 0, 0, "words", 5);
@@ -481,7 +481,7 @@ static const struct {
     CALM(a_bomb_of_compression, head),
     CALM(settings, control_frames),
     CALM(settings_that_change_windows, control_frames),
-    {"settings_nobody_waits_for", settings_nobody_waits_for, NGHTTP2_PROTOCOL_ERROR, NULL},
+    {"unsolicited_settings_acks", unsolicited_settings_acks, NGHTTP2_PROTOCOL_ERROR, NULL},
     CALM(pings, control_frames),
     CALM(pongs, control_frames),
     CALM(empty_data, control_frames),
@@ -489,7 +489,7 @@ static const struct {
     CALM(empty_data_of_an_ended_stream, control_frames),
     CALM(priorities, control_frames),
     CALM(priority_updates, control_frames),
-    CALM(frames_nobody_knows, control_frames),
+    CALM(frames_of_unknown_type, control_frames),
     CALM(window_updates_of_the_connection, control_frames),
     CALM(window_updates_of_a_stream, control_frames),
     CALM(window_updates_of_a_closed_stream, control_frames),
@@ -534,7 +534,7 @@ static bool run_flood(unsigned number)
     return false;
 }
 
-static void every_flood_ends_and_nobody_else_notices(void **state)
+static void every_flood_ends_without_affecting_other_clients(void **state)
 {
     unsigned wrong = 0;
     (void)state;
@@ -596,7 +596,7 @@ static void each_piece_of_an_upload_justifies_a_control_frame(void **state)
     close(flood.fd);
 }
 
-/* ---- those who take nothing ---- */
+/* ---- clients that do not read ---- */
 
 static int limited(const char *limit)
 {
@@ -710,7 +710,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
-        TEST(every_flood_ends_and_nobody_else_notices),
+        TEST(every_flood_ends_without_affecting_other_clients),
         TEST(only_the_streams_above_the_limit_are_refused),
         TEST(each_piece_of_an_upload_justifies_a_control_frame),
         TEST(streams_whose_window_stays_shut_are_given_up),

@@ -236,7 +236,7 @@ static void a_hello_may_come_in_any_reads_and_records(void **state)
     visitor_close(&visitor);
 }
 
-static void who_asks_for_an_unknown_name_is_told_so(void **state)
+static void an_unknown_server_name_gets_the_unrecognized_name_alert(void **state)
 {
     struct visitor visitor;
     char hello[600];
@@ -425,7 +425,7 @@ int main(void)
         cmocka_unit_test(a_name_leads_to_its_service_and_bytes_go_both_ways),
         cmocka_unit_test(wildcards_and_what_is_given_to_any_host_follow),
         cmocka_unit_test(a_hello_may_come_in_any_reads_and_records),
-        cmocka_unit_test(who_asks_for_an_unknown_name_is_told_so),
+        cmocka_unit_test(an_unknown_server_name_gets_the_unrecognized_name_alert),
         cmocka_unit_test(what_is_no_hello_is_refused_and_counted),
         cmocka_unit_test(a_hello_has_the_time_of_a_head),
         cmocka_unit_test(a_hello_has_the_size_of_a_head),

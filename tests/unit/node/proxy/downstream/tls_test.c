@@ -207,7 +207,7 @@ static void many_requests_share_a_connection(void **state)
                        "gw_tls_handshakes_total{listener=\"http\",result=\"full\"}") == 1);
 }
 
-static void who_shows_a_certificate_is_named_to_the_upstream(void **state)
+static void the_client_certificate_is_described_to_the_upstream(void **state)
 {
     (void)state;
     char *answer = ask_tls(known, "a.example",
@@ -272,7 +272,7 @@ static void policies_go_by_the_certificate(void **state)
     }
 }
 
-/* Who has shown a certificate of its own, by this name. */
+/* A client context that presents its own certificate with this name. */
 static SSL_CTX *client_named(const char *name)
 {
     struct identity identity = {.kind = IDENTITY_ADMIN};
@@ -317,7 +317,7 @@ static void a_split_goes_by_the_certificate(void **state)
     assert_in_range(on_first, 1, 23); /* all of one address */
 }
 
-static void a_certificate_says_who_requests(void **state)
+static void a_client_certificate_identifies_the_consumer(void **state)
 {
     static const struct {
         const char *consumer, *names, *is, *disabled;
@@ -589,7 +589,7 @@ static void fails_by_tls(void)
     assert_int_equal(origin.requests, before);
 }
 
-static void an_upstream_nobody_vouches_for_is_not_called(void **state)
+static void an_upstream_with_an_untrusted_certificate_gets_no_request(void **state)
 {
     struct tls_upstream_config config = good();
 
@@ -682,7 +682,7 @@ static struct chain shown_chain(X509 *x)
 }
 
 /* By TLS 1.3 the upstream says no after our side of the handshake is over. */
-static void an_upstream_that_asks_who_requests_is_told(void **state)
+static void an_upstream_that_requires_a_client_certificate_gets_it(void **state)
 {
     struct tls_server_certificate certificate = {.chain = &chain, .key = key};
     struct tls_server_config serves = {.certificates = &certificate,
@@ -767,11 +767,11 @@ int main(void)
         STORY(a_request_by_tls_is_answered),
         STORY(large_answers_come_whole),
         STORY(many_requests_share_a_connection),
-        STORY(who_shows_a_certificate_is_named_to_the_upstream),
+        STORY(the_client_certificate_is_described_to_the_upstream),
         STORY(what_a_client_says_of_its_certificate_is_dropped),
         STORY(policies_go_by_the_certificate),
         STORY(a_split_goes_by_the_certificate),
-        STORY(a_certificate_says_who_requests),
+        STORY(a_client_certificate_identifies_the_consumer),
         STORY(a_name_that_the_certificate_is_not_for_is_misdirected),
         STORY(plain_text_is_not_answered),
         STORY(an_address_begins_no_more_handshakes_than_it_may),
@@ -780,10 +780,10 @@ int main(void)
         FRONT(an_upstream_is_called_by_tls_on_kept_connections),
         FRONT(bodies_go_through_whole),
         FRONT(the_next_connection_resumes_the_session),
-        FRONT(an_upstream_nobody_vouches_for_is_not_called),
+        FRONT(an_upstream_with_an_untrusted_certificate_gets_no_request),
         FRONT(an_upstream_of_another_name_is_not_called),
         FRONT(an_upstream_whose_certificate_has_expired_is_not_called),
-        FRONT(an_upstream_that_asks_who_requests_is_told),
+        FRONT(an_upstream_that_requires_a_client_certificate_gets_it),
         FRONT(an_upstream_that_speaks_no_tls_is_not_called),
         FRONT(what_cannot_be_dialled_is_told),
     };

@@ -352,7 +352,7 @@ static void assert_harmless(const char *lines, unsigned count)
     assert_int_equal(count, 0);
 }
 
-static void a_client_writes_no_line_and_no_field_of_his_own(void **state)
+static void a_client_cannot_inject_a_log_line_or_field(void **state)
 {
     char request[128];
     (void)state;
@@ -401,7 +401,7 @@ int main(void)
         cmocka_unit_test(text_has_the_same_fields),
         cmocka_unit_test(lines_are_counted),
         cmocka_unit_test(it_says_why_a_request_took_several_attempts_and_waited),
-        cmocka_unit_test(a_client_writes_no_line_and_no_field_of_his_own),
+        cmocka_unit_test(a_client_cannot_inject_a_log_line_or_field),
     };
     return cmocka_run_group_tests(tests, set_up, tear_down);
 }

@@ -45,7 +45,7 @@ static const char *yaml_of(const char *service, const char *route)
     return yaml;
 }
 
-/* Who answers a request with this header line ("" for none): 1 or 2. */
+/* Sends a request with this header line ("" for none). Returns the upstream: 1 or 2. */
 static int who_answers(const char *header, struct answer *answer)
 {
     char request[512];
@@ -209,7 +209,7 @@ static void services_with_one_cookie_name_do_not_overwrite_each_other(void **sta
     gateway_stop(&gateway);
 }
 
-static void who_gets_weight_again_starts_slowly(void **state)
+static void slow_start_applies_to_an_endpoint_that_regains_weight(void **state)
 {
     static const char slow[] = "  balance: random\n  slowStart: {for: 1h, from: \"10%\"}\n";
     unsigned on_second = 0;
@@ -267,7 +267,7 @@ static void a_split_by_address_has_one_side_for_one_address(void **state)
     gateway_stop(&gateway);
 }
 
-static void who_is_named_goes_to_the_canary(void **state)
+static void a_matching_header_or_cookie_selects_the_canary(void **state)
 {
     (void)state;
     gateway_start(&gateway,
@@ -324,7 +324,8 @@ static void check_bulkhead(const char *service, const char *route)
     assert_int_equal(read_status(&first, NULL), 200);
     assert_int_equal(read_status(&second, NULL), 200);
 
-    /* Who waits too long is told so; who goes away makes room. */
+    /* A request that waits too long is rejected. A client that disconnects frees its
+     * slot. */
     send_get(&first, "/slow/4000");
     eventually(one.requests + two.requests == before + 3);
     send_get(&second, "/");
@@ -411,10 +412,10 @@ int main(void)
         cmocka_unit_test(the_client_s_address_finds_its_endpoint),
         cmocka_unit_test(a_sticky_cookie_brings_the_client_back),
         cmocka_unit_test(services_with_one_cookie_name_do_not_overwrite_each_other),
-        cmocka_unit_test(who_gets_weight_again_starts_slowly),
+        cmocka_unit_test(slow_start_applies_to_an_endpoint_that_regains_weight),
         cmocka_unit_test(a_split_keeps_a_client_on_its_side),
         cmocka_unit_test(a_split_by_address_has_one_side_for_one_address),
-        cmocka_unit_test(who_is_named_goes_to_the_canary),
+        cmocka_unit_test(a_matching_header_or_cookie_selects_the_canary),
         cmocka_unit_test(a_service_has_so_many_requests_at_once),
         cmocka_unit_test(a_route_has_so_many_requests_at_once),
         cmocka_unit_test(a_tunnel_is_sticky_and_takes_no_place),

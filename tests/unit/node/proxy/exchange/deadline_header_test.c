@@ -60,7 +60,7 @@ static void the_upstream_hears_how_long_it_has(void **state)
     (void)state;
     gateway_start(&gateway, yaml_of("", "  timeout: 40s\n"));
     assert_in_range(told(GET("/head")), 30000, 40000);
-    assert_in_range(told(SAYING("7000")), 30000, 40000); /* anybody may say so */
+    assert_in_range(told(SAYING("7000")), 30000, 40000); /* untrusted client */
     gateway_publish(&gateway, yaml_of("", "  timeout: 40s\n  retry: {perTry: 20s}\n"), 2);
     assert_in_range(told(GET("/head")), 10000, 20000);
     gateway_publish(&gateway, yaml_of("", "  timeout: 0s\n"), 3);

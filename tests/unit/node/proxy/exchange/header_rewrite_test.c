@@ -70,7 +70,7 @@ static void without_a_word_from_it_the_proxy_is_the_client(void **state)
     answer_free(&answer);
 }
 
-/* Who the caller is taken for, and by which scheme, with these headers. */
+/* Asserts the client address and the scheme that are derived from these headers. */
 static void assert_client(const char *headers, const char *client, const char *scheme)
 {
     struct answer answer;

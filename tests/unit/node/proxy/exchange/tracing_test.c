@@ -104,7 +104,7 @@ static void a_hedge_is_a_span_and_a_parent_of_its_own(void **state)
         eventually((spans += spans_take(gateway_spans, &told)) > 0 &&
                    memmem(told.data, told.size, "\"kind\":2", 8) != NULL);
         buffer_append_byte(&told, '\0');
-        assert_int_equal(count(own), 1); /* who answered has heard of its own span */
+        assert_int_equal(count(own), 1); /* the responding upstream got its own span id */
         assert_int_equal(count("\"kind\":3"), spans - 1);
         assert_int_equal(count("\"traceId\":\"" TRACE), spans);
         if (spans == 3)

@@ -194,7 +194,7 @@ static void a_token_that_has_expired_passes_within_the_leeway(void **state)
     gateway_stop(&gateway);
 }
 
-static void claims_become_headers_that_nobody_else_sends(void **state)
+static void claims_become_headers_that_a_client_cannot_forge(void **state)
 {
     char spoofed[4096];
     (void)state;
@@ -213,7 +213,7 @@ static void claims_become_headers_that_nobody_else_sends(void **state)
     gateway_stop(&gateway);
 }
 
-static void scopes_and_claims_say_who_may(void **state)
+static void scopes_and_claims_authorize_a_request(void **state)
 {
     (void)state;
     gateway_start(&gateway,
@@ -284,9 +284,9 @@ int main(void)
         cmocka_unit_test(a_token_has_to_name_the_issuer_to_the_letter),
         cmocka_unit_test(only_the_algorithms_that_are_listed_count),
         cmocka_unit_test(a_token_that_has_expired_passes_within_the_leeway),
-        cmocka_unit_test(claims_become_headers_that_nobody_else_sends),
+        cmocka_unit_test(claims_become_headers_that_a_client_cannot_forge),
         cmocka_unit_test(nested_claims_work_in_rules_headers_and_templates),
-        cmocka_unit_test(scopes_and_claims_say_who_may),
+        cmocka_unit_test(scopes_and_claims_authorize_a_request),
         cmocka_unit_test(a_token_is_looked_for_where_the_policy_says),
         cmocka_unit_test(a_token_for_another_audience_is_refused),
     };

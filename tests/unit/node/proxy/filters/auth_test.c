@@ -153,7 +153,7 @@ static void two_keys_are_none(void **state)
 
 #define SPOOF "X-Consumer: root\r\nX_Consumer: root\r\nx-consumer-groups: root\r\n"
 
-static void nobody_else_says_who_requests(void **state)
+static void a_client_cannot_forge_the_consumer_headers(void **state)
 {
     (void)state;
     gateway_start(&gateway, yaml_of("  auth: {apiKey: {}, optional: true}\n"));
@@ -206,7 +206,7 @@ static void a_password_is_asked_for_elsewhere(void **state)
     assert_int_equal(answer.status, 401);
     answer_free(&answer);
     visitor_close(&visitor);
-    for (int i = 0; i < 20; i++) { /* who goes away is not waited for */
+    for (int i = 0; i < 20; i++) { /* clients that disconnect are not waited for */
         visitor_open(&visitor, gateway.port);
         write_all(visitor.fd, WITH("/head", WRONG), strlen(WITH("/head", WRONG)));
         visitor_close(&visitor);
@@ -217,7 +217,7 @@ static void a_password_is_asked_for_elsewhere(void **state)
 
 #define FORWARD(path, more) "  auth: {forward: {service: one, path: " path more "}}\n"
 
-static void a_service_says_who_may(void **state)
+static void a_forward_auth_service_allows_or_denies_a_request(void **state)
 {
     static const struct {
         const char *route, *headers;
@@ -348,7 +348,7 @@ static void what_is_wrong_does_not_go_on_beside_what_is_good(void **state)
     gateway_stop(&gateway);
 }
 
-static void a_consumer_is_counted_wherever_he_comes_from(void **state)
+static void a_consumer_has_one_rate_limit_across_its_keys(void **state)
 {
     (void)state;
     gateway_start(&gateway,
@@ -362,7 +362,7 @@ static void a_consumer_is_counted_wherever_he_comes_from(void **state)
     gateway_stop(&gateway);
 }
 
-static void a_rule_says_who_may(void **state)
+static void rules_authorize_by_group_method_and_consumer(void **state)
 {
     (void)state;
     gateway_start(
@@ -438,7 +438,7 @@ static void a_consumer_s_own_limit_replaces_the_policy_s(void **state)
 
 /* This node has no allowance, so the request waits and is then checked again, with a key
  * that is not forwarded. */
-static void who_waits_for_his_rate_is_still_known(void **state)
+static void a_request_that_waits_for_its_rate_limit_stays_authenticated(void **state)
 {
     (void)state;
     gateway_shared_counters = shared_counters_new();
@@ -538,7 +538,7 @@ static void where_some_addresses_are_allowed_no_other_is(void **state)
     gateway_stop(&gateway);
 }
 
-static void who_is_denied_or_on_the_list_is_refused(void **state)
+static void an_address_in_deny_or_the_deny_list_gets_403(void **state)
 {
     (void)state;
     gateway_start(&gateway, yaml_of("  addresses: {deny: [10.0.0.0/8], denyList: {inline: "
@@ -562,7 +562,7 @@ static void a_request_costs_its_whole_network_what_the_limit_says(void **state)
     gateway_stop(&gateway);
 }
 
-static void a_consumer_has_his_own_burst(void **state)
+static void a_consumer_has_its_own_burst(void **state)
 {
     (void)state;
     gateway_start(
@@ -581,21 +581,21 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_consumer_s_own_limit_replaces_the_policy_s),
-        cmocka_unit_test(who_waits_for_his_rate_is_still_known),
+        cmocka_unit_test(a_request_that_waits_for_its_rate_limit_stays_authenticated),
         cmocka_unit_test(a_key_lets_its_consumer_pass),
         cmocka_unit_test(keys_overlap_and_run_out),
         cmocka_unit_test(a_key_may_stand_in_the_query),
         cmocka_unit_test(two_keys_are_none),
-        cmocka_unit_test(nobody_else_says_who_requests),
+        cmocka_unit_test(a_client_cannot_forge_the_consumer_headers),
         cmocka_unit_test(a_password_is_asked_for_elsewhere),
-        cmocka_unit_test(a_service_says_who_may),
+        cmocka_unit_test(a_forward_auth_service_allows_or_denies_a_request),
         cmocka_unit_test(what_is_wrong_does_not_go_on_beside_what_is_good),
         cmocka_unit_test(its_word_is_kept_and_its_headers_go_on),
         cmocka_unit_test(no_client_makes_the_question_fail_by_its_size),
         cmocka_unit_test(a_word_is_kept_for_the_policy_that_asked),
         cmocka_unit_test(a_header_that_ends_here_still_tells_clients_apart),
-        cmocka_unit_test(a_consumer_is_counted_wherever_he_comes_from),
-        cmocka_unit_test(a_rule_says_who_may),
+        cmocka_unit_test(a_consumer_has_one_rate_limit_across_its_keys),
+        cmocka_unit_test(rules_authorize_by_group_method_and_consumer),
         cmocka_unit_test(a_path_is_one_however_it_is_spelt),
         cmocka_unit_test(a_dry_run_only_tells),
         cmocka_unit_test(addresses_are_those_a_trusted_proxy_tells),
@@ -604,9 +604,9 @@ int main(void)
         cmocka_unit_test(all_ways_may_be_required_and_a_key_stand_in_any_header),
         cmocka_unit_test(where_some_addresses_are_allowed_no_other_is),
         cmocka_unit_test(a_request_costs_its_whole_network_what_the_limit_says),
-        cmocka_unit_test(a_consumer_has_his_own_burst),
+        cmocka_unit_test(a_consumer_has_its_own_burst),
         cmocka_unit_test(a_service_has_as_long_to_say_it_as_the_policy_gives),
-        cmocka_unit_test(who_is_denied_or_on_the_list_is_refused),
+        cmocka_unit_test(an_address_in_deny_or_the_deny_list_gets_403),
     };
     return cmocka_run_group_tests(tests, set_up, tear_down);
 }

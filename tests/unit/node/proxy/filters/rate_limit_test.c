@@ -302,7 +302,7 @@ static void end_without_peers(void)
     gateway_shared_counters = NULL;
 }
 
-/* To whom the request is reported. */
+/* Returns the scope in which the request's usage is reported. */
 static enum usage_scope reported_scope(const char *request)
 {
     enum usage_scope scope = USAGE_NODE;
@@ -313,7 +313,7 @@ static enum usage_scope reported_scope(const char *request)
     return scope;
 }
 
-static void the_scope_says_with_whom_a_limit_is_shared(void **state)
+static void the_scope_selects_the_nodes_that_share_a_limit(void **state)
 {
     (void)state;
     begin_without_peers();
@@ -394,7 +394,7 @@ int main(void)
         cmocka_unit_test(what_is_refused_for_another_reason_costs_no_rate),
         cmocka_unit_test(requests_at_once_are_counted_by_a_header),
         cmocka_unit_test(as_many_pass_at_once_as_the_burst_says),
-        cmocka_unit_test(the_scope_says_with_whom_a_limit_is_shared),
+        cmocka_unit_test(the_scope_selects_the_nodes_that_share_a_limit),
         cmocka_unit_test(of_a_strict_limit_nothing_passes_without_a_grant),
         cmocka_unit_test(a_consumer_s_quota_lasts_until_its_period_ends),
     };

@@ -418,7 +418,7 @@ static void ask_gzip(const char *method, const char *path, struct answer *answer
     ask(gateway.port, request, answer);
 }
 
-static void text_is_compressed_for_who_takes_it(void **state)
+static void text_is_compressed_for_a_client_that_accepts_it(void **state)
 {
     static char out[1 << 20];
     struct answer answer;
@@ -440,7 +440,8 @@ static void text_is_compressed_for_who_takes_it(void **state)
     assert_header(&answer, "content-encoding", "gzip");
     assert_int_equal(unpacked_size(&answer, out, sizeof out), 70000);
     answer_free(&answer);
-    /* As it is: who does not ask, what is small, of another type, or packed already. */
+    /* Not compressed: no Accept-Encoding, a small body, another content type, or a body
+     * that is already encoded. */
     ask(gateway.port, GET("/text/5000"), &answer);
     assert_header(&answer, "content-encoding", NULL);
     assert_header(&answer, "vary", "accept-encoding");
@@ -685,7 +686,7 @@ int main(void)
         cmocka_unit_test(what_is_too_large_is_not_copied),
         cmocka_unit_test(what_may_become_a_tunnel_is_not_copied),
         cmocka_unit_test(a_share_of_requests_is_copied),
-        cmocka_unit_test(text_is_compressed_for_who_takes_it),
+        cmocka_unit_test(text_is_compressed_for_a_client_that_accepts_it),
         cmocka_unit_test(what_must_stay_as_it_is_is_not_compressed),
         cmocka_unit_test(a_problem_is_plain_text),
         cmocka_unit_test(an_event_does_not_wait_for_the_next),

@@ -296,7 +296,7 @@ static void each_attempt_counts_once(void **state)
     gateway_stop(&gateway);
 }
 
-static void who_lets_a_body_drip_is_no_evidence(void **state)
+static void a_slow_request_body_does_not_count_against_the_upstream(void **state)
 {
     struct visitor visitor;
     struct answer answer;
@@ -329,7 +329,7 @@ int main(void)
         TEST(what_became_of_requests_is_booked),
         TEST(a_service_says_what_counts_as_a_failure),
         TEST(each_attempt_counts_once),
-        TEST(who_lets_a_body_drip_is_no_evidence),
+        TEST(a_slow_request_body_does_not_count_against_the_upstream),
     };
     return cmocka_run_group_tests(tests, set_up, tear_down);
 }

@@ -84,7 +84,7 @@ static void the_lower_limit_of_a_service_counts(void **state)
     gateway_stop(&gateway);
 }
 
-static void who_could_not_be_answered_in_time_does_not_wait_for_it(void **state)
+static void a_request_leaves_the_queue_when_it_cannot_finish_in_time(void **state)
 {
     struct visitor first;
     (void)state;
@@ -117,8 +117,8 @@ static bool gateway_waits(struct gateway *of)
     return load.in_flight > 0;
 }
 
-/* The only place in line is taken by who matters less. */
-static void who_matters_more_gets_the_place_in_line(void **state)
+/* A less important request holds the only slot in the queue. */
+static void an_important_request_displaces_a_queued_one(void **state)
 {
     static char critical[] = "/critical";
     struct visitor first, second;
@@ -269,7 +269,7 @@ static unsigned let_the_limit_fall(unsigned most)
     return limit;
 }
 
-static void who_matters_more_waits_for_nobody_who_matters_less(void **state)
+static void an_important_request_does_not_wait_behind_less_important_ones(void **state)
 {
     struct visitor lesser[32], waiting;
     struct worker_load load;
@@ -440,12 +440,12 @@ int main(void)
         cmocka_unit_test(an_idle_connection_makes_way_for_another_worker),
         cmocka_unit_test(a_place_given_back_goes_to_the_line_of_another_worker),
         cmocka_unit_test(no_line_of_two_workers_is_forgotten),
-        cmocka_unit_test(who_matters_more_gets_the_place_in_line),
-        cmocka_unit_test(who_matters_more_waits_for_nobody_who_matters_less),
+        cmocka_unit_test(an_important_request_displaces_a_queued_one),
+        cmocka_unit_test(an_important_request_does_not_wait_behind_less_important_ones),
         cmocka_unit_test(an_adaptive_limit_is_that_of_the_node),
         cmocka_unit_test(the_limit_falls_no_further_than_its_least),
         cmocka_unit_test(with_a_short_window_slowness_is_soon_usual),
-        cmocka_unit_test(who_could_not_be_answered_in_time_does_not_wait_for_it),
+        cmocka_unit_test(a_request_leaves_the_queue_when_it_cannot_finish_in_time),
         cmocka_unit_test(a_ramp_bounds_concurrency_and_refuses_nothing),
         cmocka_unit_test(a_ramp_needs_no_room_in_the_queue_of_a_bulkhead),
         cmocka_unit_test(the_ramp_of_a_route_bounds_concurrency),

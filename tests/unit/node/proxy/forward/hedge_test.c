@@ -62,7 +62,7 @@ static double outcomes(const char *endpoint, const char *outcome)
     return gateway_metric(&gateway, series);
 }
 
-static void who_answers_first_wins_and_the_other_is_cancelled(void **state)
+static void the_first_response_wins_and_the_other_attempt_is_cancelled(void **state)
 {
     struct answer answer;
     (void)state;
@@ -213,7 +213,7 @@ static void as_many_more_are_asked_as_the_policy_says(void **state)
     for (int i = 0; i < 6; i++)
         assert_int_equal(ask_status(gateway.port, GET("/head")), 200);
     eventually(outcomes("good", "success") == 16);
-    /* Who is asked in vain is let go: of the first two, both where both were. */
+    /* Every losing attempt is cancelled, on both silent endpoints if both were tried. */
     eventually(outcomes("silent", "cancelled") + outcomes("second", "cancelled") ==
                hedges("sent"));
     assert_true(hedges("sent") > hedges("won"));
@@ -276,8 +276,8 @@ static void hedges_that_share_a_new_connection_are_sent_once_each(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(who_answers_first_wins_and_the_other_is_cancelled,
-                                        set_up, tear_down),
+        cmocka_unit_test_setup_teardown(
+            the_first_response_wins_and_the_other_attempt_is_cancelled, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_body_is_sent_to_both, set_up, tear_down),
         cmocka_unit_test_setup_teardown(what_may_not_be_repeated_is_not, set_up, tear_down),
         cmocka_unit_test_setup_teardown(beyond_the_budget_the_first_goes_on_alone, set_up,

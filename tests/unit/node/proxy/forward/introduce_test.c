@@ -105,7 +105,7 @@ static void expect_end(int fd)
 
 /* ---- bytes ---- */
 
-static void who_connects_is_told_before_its_bytes(void **state)
+static void the_proxy_protocol_header_precedes_the_client_data(void **state)
 {
     struct visitor visitor;
     (void)state;
@@ -355,7 +355,7 @@ static void a_connection_of_http2_is_one_client_s_too(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(who_connects_is_told_before_its_bytes),
+        cmocka_unit_test(the_proxy_protocol_header_precedes_the_client_data),
         cmocka_unit_test(version_2_tells_the_same_in_bytes),
         cmocka_unit_test(what_a_proxy_in_front_told_is_handed_on),
         cmocka_unit_test(tls_that_is_passed_through_is_told_of_too),

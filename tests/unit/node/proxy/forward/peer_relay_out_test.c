@@ -180,7 +180,7 @@ static void the_fallback_is_for_what_is_left(void **state)
 #define MEMORY  ((uint64_t)20 << 20)
 #define CLIENTS 200
 
-static void what_is_too_much_goes_to_who_has_less_to_do(void **state)
+static void an_overloaded_node_relays_requests_to_a_less_loaded_peer(void **state)
 {
     struct visitor tcp_server[CLIENTS];
     char overload[80];
@@ -296,7 +296,7 @@ static void a_refusal_is_known_as_one_in_grpc_too(void **state)
     gateway_stop(&gateway);
 }
 
-static void who_was_removed_relays_nothing(void **state)
+static void a_removed_node_may_not_relay_requests(void **state)
 {
     static const uint64_t nodes[] = {1, 3};
     const struct runtime_config_relay relay = {.node_ids = nodes, .node_count = 2};
@@ -429,12 +429,12 @@ int main(void)
         cmocka_unit_test(a_login_keeps_its_connection_to_the_other_gateway),
         cmocka_unit_test(without_a_gateway_it_says_why),
         cmocka_unit_test(the_fallback_is_for_what_is_left),
-        cmocka_unit_test(what_is_too_much_goes_to_who_has_less_to_do),
+        cmocka_unit_test(an_overloaded_node_relays_requests_to_a_less_loaded_peer),
         cmocka_unit_test(a_guest_is_served_as_it_comes),
         cmocka_unit_test(a_relayed_request_has_the_header_timeout_of_the_first_gateway),
         cmocka_unit_test(it_goes_no_further),
         cmocka_unit_test(a_refusal_is_known_as_one_in_grpc_too),
-        cmocka_unit_test(who_was_removed_relays_nothing),
+        cmocka_unit_test(a_removed_node_may_not_relay_requests),
         cmocka_unit_test(a_region_that_relays_counts_as_one_client),
         cmocka_unit_test(a_relayed_request_carries_its_client_and_route),
         cmocka_unit_test(it_gets_a_share_of_the_room_that_is_left),

@@ -77,7 +77,7 @@ static void bytes_go_both_ways_and_each_side_may_end_by_itself(void **state)
     (void)state;
     visitor_open(&visitor, gateway.port);
     int fd = accept_one();           /* a retry found the one that is there */
-    write_text(fd, "220 hello\r\n"); /* who speaks first does not matter */
+    write_text(fd, "220 hello\r\n"); /* either side may send first */
     expect(visitor.fd, "220 hello\r\n");
     write_text(visitor.fd, "GET is no verb here\r\n");
     expect(fd, "GET is no verb here\r\n");
@@ -138,7 +138,7 @@ static void an_upstream_that_has_ended_and_then_breaks_ends_its_client(void **st
     visitor_close(&visitor);
 }
 
-static void where_nobody_listens_the_connection_is_reset_and_counted(void **state)
+static void a_connection_over_the_bulkhead_limit_is_closed_and_counted(void **state)
 {
     struct visitor visitor;
     char byte;
@@ -215,7 +215,7 @@ int main(void)
         cmocka_unit_test(bytes_go_both_ways_and_each_side_may_end_by_itself),
         cmocka_unit_test(much_goes_through_a_slow_reader),
         cmocka_unit_test(an_upstream_that_has_ended_and_then_breaks_ends_its_client),
-        cmocka_unit_test(where_nobody_listens_the_connection_is_reset_and_counted),
+        cmocka_unit_test(a_connection_over_the_bulkhead_limit_is_closed_and_counted),
         cmocka_unit_test(silence_ends_it),
         cmocka_unit_test(the_proxy_header_is_taken_off),
         cmocka_unit_test(an_end_that_comes_before_the_upstream_is_passed_on),

@@ -64,7 +64,7 @@ static void a_request_is_relayed_with_its_answer(void **state)
     answer_free(&answer);
 }
 
-static void the_upstream_sees_who_asked_and_no_hop_by_hop_headers(void **state)
+static void the_upstream_gets_the_client_address_and_no_hop_by_hop_headers(void **state)
 {
     struct answer answer;
     (void)state;
@@ -538,7 +538,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_request_is_relayed_with_its_answer),
-        cmocka_unit_test(the_upstream_sees_who_asked_and_no_hop_by_hop_headers),
+        cmocka_unit_test(the_upstream_gets_the_client_address_and_no_hop_by_hop_headers),
         cmocka_unit_test(rewrite_and_header_changes_are_made),
         cmocka_unit_test(a_connection_is_kept_and_used_again),
         cmocka_unit_test(pipelined_requests_are_answered_in_order),

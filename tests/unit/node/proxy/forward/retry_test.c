@@ -167,7 +167,7 @@ static void statuses_are_retried_as_the_policy_says(void **state)
     assert_int_equal(answer.status, 503);
     answer_free(&answer);
     assert_int_equal(one.requests + two.requests, before + 3);
-    /* A date is later than anybody waits. */
+    /* A Retry-After date is treated as too long to wait for. */
     assert_int_equal(ask_status(gateway.port, GET("/later-by-date")), 503);
     assert_int_equal(one.requests + two.requests, before + 4);
     ask(gateway.port, GET("/status/500"), &answer);
@@ -184,7 +184,7 @@ static void statuses_are_retried_as_the_policy_says(void **state)
     gateway_stop(&gateway);
 }
 
-static void nobody_is_tried_twice(void **state)
+static void no_endpoint_is_tried_twice(void **state)
 {
     (void)state;
     gateway_start(&gateway, yaml_of(one.port, two.port,
@@ -481,7 +481,7 @@ int main(void)
         cmocka_unit_test(a_reset_before_the_response_is_retried_for_idempotent_methods),
         cmocka_unit_test(a_method_is_retried_if_it_is_named),
         cmocka_unit_test(statuses_are_retried_as_the_policy_says),
-        cmocka_unit_test(nobody_is_tried_twice),
+        cmocka_unit_test(no_endpoint_is_tried_twice),
         cmocka_unit_test(a_name_that_stands_for_two_addresses_is_tried_at_both),
         cmocka_unit_test(each_try_and_the_whole_have_a_timeout),
         cmocka_unit_test(a_body_is_sent_again_whole_or_not_at_all),

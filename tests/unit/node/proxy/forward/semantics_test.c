@@ -139,7 +139,7 @@ static void an_early_answer_reaches_a_client_that_still_sends(void **state)
     visitor_close(&visitor);
 }
 
-static void who_stops_sending_at_a_refusal_gets_all_of_it(void **state)
+static void a_client_that_stops_sending_gets_the_whole_early_response(void **state)
 {
     struct visitor visitor;
     struct answer answer;
@@ -155,7 +155,7 @@ static void who_stops_sending_at_a_refusal_gets_all_of_it(void **state)
     visitor_close(&visitor);
 }
 
-static void trailers_of_a_response_reach_who_wants_them(void **state)
+static void response_trailers_reach_a_client_that_sends_te_trailers(void **state)
 {
     struct visitor visitor;
     struct answer answer;
@@ -242,8 +242,8 @@ int main(void)
         cmocka_unit_test(the_upstream_is_asked_before_the_body_comes),
         cmocka_unit_test(a_refusal_comes_instead_of_100),
         cmocka_unit_test(an_early_answer_reaches_a_client_that_still_sends),
-        cmocka_unit_test(who_stops_sending_at_a_refusal_gets_all_of_it),
-        cmocka_unit_test(trailers_of_a_response_reach_who_wants_them),
+        cmocka_unit_test(a_client_that_stops_sending_gets_the_whole_early_response),
+        cmocka_unit_test(response_trailers_reach_a_client_that_sends_te_trailers),
         cmocka_unit_test(trailers_of_a_request_reach_the_upstream_but_what_is_removed),
         cmocka_unit_test(a_client_that_ended_its_side_gets_all_answers),
         cmocka_unit_test(options_of_the_server_are_the_gateway_s),

@@ -198,7 +198,7 @@ static void what_the_route_does_not_name_is_an_ordinary_request(void **state)
     }
 }
 
-static void a_101_that_nobody_asked_for_is_invalid(void **state)
+static void an_unrequested_101_is_invalid(void **state)
 {
     struct answer answer;
     (void)state;
@@ -221,7 +221,7 @@ int main(void)
         cmocka_unit_test(an_upstream_that_ends_first_is_passed_on),
         cmocka_unit_test(silence_ends_a_tunnel),
         cmocka_unit_test(what_the_route_does_not_name_is_an_ordinary_request),
-        cmocka_unit_test(a_101_that_nobody_asked_for_is_invalid),
+        cmocka_unit_test(an_unrequested_101_is_invalid),
     };
     return cmocka_run_group_tests(tests, set_up, tear_down);
 }

@@ -108,7 +108,7 @@ static void it_shuts_above_the_limit_and_opens_well_below(void **state)
     assert_int_equal(all_reads(), 9);
 }
 
-static void without_a_limit_nobody_waits(void **state)
+static void without_a_limit_no_reader_waits(void **state)
 {
     (void)state;
     backpressure.limit_bytes = 0;
@@ -136,7 +136,7 @@ static void they_have_turns_while_nothing_becomes_free(void **state)
 
 /* Less than ever: no turn. Less than at some time, as anything that comes and goes makes
  * it: that is no reason. */
-static void nobody_has_a_turn_while_it_becomes_less(void **state)
+static void no_reader_gets_a_turn_while_usage_falls_to_a_new_low(void **state)
 {
     (void)state;
     hold(LIMIT + 100);
@@ -152,7 +152,7 @@ static void nobody_has_a_turn_while_it_becomes_less(void **state)
     assert_int_equal(all_reads(), 2);
 }
 
-static void who_leaves_has_no_turn(void **state)
+static void a_reader_that_leaves_the_queue_gets_no_turn(void **state)
 {
     (void)state;
     hold(LIMIT + 1);
@@ -170,12 +170,13 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(it_shuts_above_the_limit_and_opens_well_below,
                                         set_up, tear_down),
-        cmocka_unit_test_setup_teardown(without_a_limit_nobody_waits, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(without_a_limit_no_reader_waits, set_up, tear_down),
         cmocka_unit_test_setup_teardown(they_have_turns_while_nothing_becomes_free, set_up,
                                         tear_down),
-        cmocka_unit_test_setup_teardown(nobody_has_a_turn_while_it_becomes_less, set_up,
+        cmocka_unit_test_setup_teardown(
+            no_reader_gets_a_turn_while_usage_falls_to_a_new_low, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_reader_that_leaves_the_queue_gets_no_turn, set_up,
                                         tear_down),
-        cmocka_unit_test_setup_teardown(who_leaves_has_no_turn, set_up, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

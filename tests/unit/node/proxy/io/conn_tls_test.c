@@ -534,7 +534,7 @@ static void close_notify_reads_as_the_end(void **state)
     until(client.error == UV_EOF);
 }
 
-static void an_end_waits_for_who_has_paused(void **state)
+static void eof_is_not_delivered_while_reading_is_paused(void **state)
 {
     (void)state;
     struct peer peer;
@@ -923,7 +923,7 @@ int main(void)
         STORY(records_may_come_byte_by_byte),
         STORY(a_read_of_many_records_is_one_event),
         STORY(close_notify_reads_as_the_end),
-        STORY(an_end_waits_for_who_has_paused),
+        STORY(eof_is_not_delivered_while_reading_is_paused),
         STORY(a_cut_connection_is_an_error),
         STORY(a_large_write_that_fails_leaves_the_rest_to_be_read),
         STORY(damaged_records_are_an_error),

@@ -185,7 +185,7 @@ static void close_the_neighbours(void)
     conn_close(&pairs[2].conn);
 }
 
-static void who_is_closed_within_a_batch_hears_no_more(void **state)
+static void a_connection_closed_within_a_batch_gets_no_more_callbacks(void **state)
 {
     (void)state;
     pairs[1].then = close_the_neighbours;
@@ -282,7 +282,7 @@ static void nothing_is_put_off_where_memory_is_short(void **state)
     assert_int_equal(blocks.allocated, 0);
 }
 
-static void suspects_wait_behind_who_comes_later_and_all_are_served(void **state)
+static void suspect_connections_wait_behind_later_ones_and_all_are_served(void **state)
 {
     (void)state;
     for (unsigned i = 2; i < PAIRS; i++) {
@@ -303,7 +303,7 @@ static void suspects_wait_behind_who_comes_later_and_all_are_served(void **state
     }
 }
 
-static void those_who_expire_are_told_a_few_at_a_time_without_a_sleep(void **state)
+static void expired_connections_are_notified_in_batches_without_a_sleep(void **state)
 {
     (void)state;
     for (unsigned i = 0; i < PAIRS; i++)
@@ -355,17 +355,17 @@ int main(void)
         TEST(all_are_read_then_told_then_sent_in_one_turn),
         TEST(more_than_a_batch_holds_get_their_own_bytes),
         TEST(deferred_messages_wait_until_all_reads_are_delivered),
-        TEST(who_is_closed_within_a_batch_hears_no_more),
+        TEST(a_connection_closed_within_a_batch_gets_no_more_callbacks),
         TEST(ends_are_told_before_requests),
         TEST(nothing_overtakes_what_is_put_off),
         TEST(what_the_kernel_has_no_room_for_goes_later),
         TEST(the_rest_of_a_body_in_place_is_kept_and_goes_first),
         TEST(a_message_that_could_not_leave_is_known_as_unsent),
         TEST(nothing_is_put_off_where_memory_is_short),
-        TEST(suspects_wait_behind_who_comes_later_and_all_are_served),
+        TEST(suspect_connections_wait_behind_later_ones_and_all_are_served),
         TEST(a_busy_turn_serves_more_of_the_lane),
         TEST(a_busy_state_goes_on_unless_the_loop_has_work),
-        TEST(those_who_expire_are_told_a_few_at_a_time_without_a_sleep),
+        TEST(expired_connections_are_notified_in_batches_without_a_sleep),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -89,7 +89,7 @@ static void a_status_may_be_all_there_is(void **state)
     end();
 }
 
-static void who_is_unavailable_is_asked_again_if_the_route_says_so(void **state)
+static void grpc_unavailable_is_retried_if_the_route_says_so(void **state)
 {
     (void)state;
     begin_with(2, "");
@@ -170,7 +170,7 @@ static void an_endpoint_that_goes_away_finishes_what_it_has(void **state)
 }
 
 /* Of what either side does not take, the gateway holds a window or two, and no more. */
-static void who_stands_still_stops_the_other_side(void **state)
+static void a_stalled_side_applies_backpressure_to_the_other(void **state)
 {
     (void)state;
     begin("");
@@ -231,14 +231,14 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(grpc_gets_its_status_in_trailers),
         cmocka_unit_test(a_status_may_be_all_there_is),
-        cmocka_unit_test(who_is_unavailable_is_asked_again_if_the_route_says_so),
+        cmocka_unit_test(grpc_unavailable_is_retried_if_the_route_says_so),
         cmocka_unit_test(errors_in_trailers_and_refused_streams_cost_traffic),
         cmocka_unit_test(a_hedge_that_wins_keeps_its_trailers),
         cmocka_unit_test(hints_pass),
         cmocka_unit_test(response_trailers_lose_only_hop_by_hop_and_configured_fields),
         cmocka_unit_test(trailers_of_a_request_pass),
         cmocka_unit_test(an_endpoint_that_goes_away_finishes_what_it_has),
-        cmocka_unit_test(who_stands_still_stops_the_other_side),
+        cmocka_unit_test(a_stalled_side_applies_backpressure_to_the_other),
     };
     return cmocka_run_group_tests_name("h2_both", tests, NULL, NULL);
 }

@@ -80,7 +80,7 @@ static void close_all(const int *fds, size_t count)
         close(fds[i]);
 }
 
-static void the_oldest_without_a_head_make_way_and_nobody_else(void **state)
+static void only_the_oldest_connections_with_incomplete_headers_are_closed(void **state)
 {
     static struct guest guest;
     struct visitor kept;
@@ -138,7 +138,7 @@ static void a_head_of_http2_that_does_not_end_makes_way(void **state)
     gateway_stop(&gateway);
 }
 
-static void who_has_had_a_request_makes_way_once_he_has_rested(void **state)
+static void a_keep_alive_connection_is_reclaimed_only_after_an_idle_time(void **state)
 {
     static struct visitor resting[FULL - 1]; /* and one to the origin */
     (void)state;
@@ -192,7 +192,7 @@ static void with_all_at_work_requests_are_refused_and_no_endpoint_is_blamed(void
     gateway_stop(&gateway);
 }
 
-/* Else a spike would shut everybody out for as long as `pool.idle`. */
+/* Otherwise a spike would block all new clients for as long as `pool.idle`. */
 static void idle_connections_to_endpoints_make_way(void **state)
 {
     static struct guest guest;
@@ -245,9 +245,9 @@ static void http2_rests_though_bytes_come(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_oldest_without_a_head_make_way_and_nobody_else),
+        cmocka_unit_test(only_the_oldest_connections_with_incomplete_headers_are_closed),
         cmocka_unit_test(a_head_of_http2_that_does_not_end_makes_way),
-        cmocka_unit_test(who_has_had_a_request_makes_way_once_he_has_rested),
+        cmocka_unit_test(a_keep_alive_connection_is_reclaimed_only_after_an_idle_time),
         cmocka_unit_test(with_all_at_work_requests_are_refused_and_no_endpoint_is_blamed),
         cmocka_unit_test(idle_connections_to_endpoints_make_way),
         cmocka_unit_test(http2_rests_though_bytes_come),

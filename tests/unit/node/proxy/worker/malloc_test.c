@@ -228,7 +228,7 @@ static void a_request_in_tls_asks_for_none(void **state)
 #endif
 }
 
-/* Last: from here on the gateway asks who calls. */
+/* Runs last, because the gateway requires authentication from here on. */
 static void a_request_with_a_key_asks_for_none(void **state)
 {
     static const char request[] =

@@ -136,7 +136,7 @@ static void new_work_is_refused_until_there_is_memory(void **state)
 #define READER_MEMORY ((uint64_t)30 << 20) /* 1 %: 300 KiB */
 #define READERS       512 /* more than there is room for: each holds 4 KiB at least */
 
-static void who_does_not_read_cannot_take_more(void **state)
+static void clients_that_do_not_read_cannot_exhaust_buffer_memory(void **state)
 {
     static int readers[READERS];
     int count = 0;
@@ -321,7 +321,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_body_that_cannot_be_kept_is_rejected_not_sent_in_part),
         cmocka_unit_test(new_work_is_refused_until_there_is_memory),
-        cmocka_unit_test(who_does_not_read_cannot_take_more),
+        cmocka_unit_test(clients_that_do_not_read_cannot_exhaust_buffer_memory),
         cmocka_unit_test(connections_that_rest_give_way),
         cmocka_unit_test(a_body_is_not_read_while_memory_is_used_up),
         cmocka_unit_test(a_body_ends_though_nothing_becomes_free),

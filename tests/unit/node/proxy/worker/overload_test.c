@@ -111,7 +111,7 @@ static bool is_shed(const char *request)
 }
 
 /* Connections fill the memory for buffers to nearly all of it. */
-static void who_matters_least_is_refused_first(void **state)
+static void the_least_important_requests_are_shed_first(void **state)
 {
     struct visitor tcp_server[CLIENTS];
     char overload[64];
@@ -170,7 +170,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(as_memory_goes_connections_are_not_kept_then_nothing_is_taken),
-        cmocka_unit_test(who_matters_least_is_refused_first),
+        cmocka_unit_test(the_least_important_requests_are_shed_first),
         cmocka_unit_test(a_worker_that_is_later_than_it_may_be_sheds),
     };
     return cmocka_run_group_tests(tests, set_up, tear_down);

@@ -239,7 +239,7 @@ static bool is_listening(void)
     return fd >= 0 && close(fd) == 0;
 }
 
-static void who_was_not_told_of_a_drain_may_ask_once_more(void **state)
+static void a_client_not_notified_of_a_drain_may_send_one_more_request(void **state)
 {
     struct visitor asks, silent;
     (void)state;
@@ -321,7 +321,7 @@ static void several_sockets_serve_one_listener_and_its_clients_outlive_each(void
     gateway_stop(&gateway);
 }
 
-static void who_is_handed_over_accepts_no_more_and_tells_its_clients(void **state)
+static void after_a_handover_a_worker_stops_accepting_and_notifies_clients(void **state)
 {
     struct visitor kept;
     struct answer answer;
@@ -341,7 +341,7 @@ static void who_is_handed_over_accepts_no_more_and_tells_its_clients(void **stat
     answer_free(&answer);
     worker_hand_over(gateway.worker, 60000, 60000);
 
-    /* Who connects now waits for the other. */
+    /* A new connection now waits for the other process to accept it. */
     worker_publish(gateway.worker, gateway_compile(&gateway, plain_yaml(one.port), 3), NULL,
                    0);
     gateway_wait_serves(&gateway, 3);
@@ -513,10 +513,10 @@ int main(void)
         cmocka_unit_test(an_older_revision_is_not_gone_back_to),
         cmocka_unit_test(a_listener_that_goes_away_serves_what_it_has_taken),
         cmocka_unit_test(draining_says_close_and_ends_when_the_last_client_is_gone),
-        cmocka_unit_test(who_was_not_told_of_a_drain_may_ask_once_more),
+        cmocka_unit_test(a_client_not_notified_of_a_drain_may_send_one_more_request),
         cmocka_unit_test(a_response_that_ends_within_the_delay_leaves_time_for_one_more),
         cmocka_unit_test(several_sockets_serve_one_listener_and_its_clients_outlive_each),
-        cmocka_unit_test(who_is_handed_over_accepts_no_more_and_tells_its_clients),
+        cmocka_unit_test(after_a_handover_a_worker_stops_accepting_and_notifies_clients),
         cmocka_unit_test(a_stop_in_the_middle_of_everything_leaves_nothing),
         cmocka_unit_test(a_warm_worker_allocates_nothing_per_request),
         cmocka_unit_test(
