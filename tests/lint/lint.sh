@@ -68,9 +68,24 @@ lint_words() {
 # Words that do not belong in plain technical English (CONTRIBUTING.md). raft/fsm is exempt, because its texts are part
 # of the replicated state, and so are log events, which tools match.
 lint_wording() {
+    status=0
+    words='he|his|him|himself|whoever|somebody|anew'
+    user_name='nobody:|`nobody`|"nobody"'
     lint_texts | grep -E '\.(c|h|md|js|html|8)$' | grep -vE '^(raft/fsm/|tests/|CONTRIBUTING)' >build/lint.files
-    ! xargs grep -InwiE 'he|his|him|himself|whoever|somebody|nobody|anybody|anew' <build/lint.files |
-        grep -vE 'LOG_(DEBUG|INFO|WARN|ERROR), "|the program started anew did not take over|nobody:|`nobody`|"nobody"'
+    xargs grep -HInwiE "$words|nobody|anybody" <build/lint.files |
+        grep -vE "LOG_(DEBUG|INFO|WARN|ERROR), \"|the program started anew did not take over|$user_name" && status=1
+
+    lint_texts | grep -E '^(tests|jepsen)/.*\.(c|h|sh|py|go|js|md|txt)$' | grep -vxF tests/lint/lint.sh >build/lint.files
+    xargs grep -HInwiE "$words" <build/lint.files && status=1
+
+    # Tests use some more words as data and identifiers, so those are checked only in comments and in the names of tests.
+    words="$words|nobody|anybody|everybody|who|whom"
+    comment='(^|[[:space:]])(# |// |/\*|""").*|^ *\* .*'
+    check_name='(^|[[:space:]])(check|expect [0-9]+|says|same|is|within|note|skip|ok|not_ok) "[^"]*"'
+    unit_name='^static void [a-z0-9_]+\(void \*\*'
+    xargs grep -HInoE "$comment|$check_name|$unit_name" <build/lint.files |
+        grep -iE "[^a-z]($words)([^a-z]|\$)" | grep -vE "$user_name" && status=1
+    return $status
 }
 
 # Each header says what it is for before anything else, and stands alone.
