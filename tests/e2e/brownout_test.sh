@@ -97,7 +97,7 @@ note "half capacity (800/s): $goodput/s served of $((($(get rest requests) + $(g
 note "critical: $(get pay failures) of $(get pay requests) failed, first: $(get pay firstFailure)"
 awk -v p99="$(get pay p99Us)" -v calm="$(get calm-pay p99Us)" 'BEGIN { printf "# critical: p99 %.1f ms, %.2f of calm\n", p99 / 1000, p99 / (calm + !calm) }'
 note "the neighbour's p99: $(get near p99Ms) ms; calm $(get calm-well p99Ms) ms"
-check "nine tenths of what it can do are done, and more" [ "$goodput" -ge 720 ]
+check "goodput is at least 90 % of the upstream's capacity" [ "$goodput" -ge 720 ]
 check "at most one critical request in a thousand fails" \
     [ $((($(get onset-pay failures) + $(get pay failures)) * 1000)) -le $(($(get onset-pay requests) + $(get pay requests))) ]
 check "the neighbour notices nothing" [ "$(get near failures)" = 0 ]
