@@ -12,7 +12,7 @@ static int compare_ids(const void *a, const void *b)
 
 static bool build_ids(struct arena *arena, struct balance_set *set)
 {
-    struct balance_id *ids = arena_alloc(arena, (set->member_count + 1) * sizeof *ids);
+    struct balance_id *ids = arena_alloc(arena, set->member_count * sizeof *ids);
 
     if (ids == NULL)
         return false;
@@ -38,45 +38,61 @@ static bool build_ring(struct arena *arena, const struct balance_member *members
     return hash_ring_build(arena, owners, count, &tier->ring);
 }
 
+/* The lowest rank from `least` on that has a member; UINT32_MAX: there is none. Ranks are
+ * few, so a pass for each costs less than sorting. */
+static uint32_t next_rank(const struct balance_input *inputs, uint32_t count,
+                          uint32_t least)
+{
+    uint32_t next = UINT32_MAX;
+
+    for (uint32_t i = 0; i < count; i++)
+        if (inputs[i].weight > 0 && inputs[i].rank >= least && inputs[i].rank < next)
+            next = inputs[i].rank;
+    return next;
+}
+
+static uint32_t count_tiers(const struct balance_input *inputs, uint32_t count)
+{
+    uint32_t tier_count = 0;
+
+    for (uint32_t rank = next_rank(inputs, count, 0); rank != UINT32_MAX;
+         rank = next_rank(inputs, count, rank + 1))
+        tier_count++;
+    return tier_count;
+}
+
 bool balance_set_build(struct arena *arena, const struct balance_input *inputs,
                        uint32_t count, bool with_rings, struct balance_set *ret_set)
 {
-    struct balance_member *members = arena_alloc(arena, (count + 1) * sizeof *members);
-    struct balance_tier *tiers = arena_alloc(arena, (count + 1) * sizeof *tiers);
+    struct balance_member *members = arena_alloc(arena, count * sizeof *members);
+    struct balance_tier *tiers =
+        arena_alloc(arena, count_tiers(inputs, count) * sizeof *tiers);
     uint32_t member_count = 0, tier_count = 0;
     uint64_t regions = 0;
 
     if (members == NULL || tiers == NULL)
         return false;
-    /* Ranks are few; each pass takes in the lowest one not yet done. */
-    for (uint32_t rank = 0; rank != UINT32_MAX;) {
-        uint32_t next = UINT32_MAX;
+    for (uint32_t rank = next_rank(inputs, count, 0); rank != UINT32_MAX;
+         rank = next_rank(inputs, count, rank + 1)) {
         struct balance_tier tier = {.begin = member_count,
                                     .same_weights = true,
                                     .is_remote = rank >= BALANCE_REMOTE};
         for (uint32_t i = 0; i < count; i++) {
-            if (inputs[i].weight == 0)
+            if (inputs[i].weight == 0 || inputs[i].rank != rank)
                 continue;
-            if (inputs[i].rank == rank) {
-                tier.weight += inputs[i].weight;
-                members[member_count] = (struct balance_member){
-                    inputs[i].health_state, i, inputs[i].weight, tier.weight, inputs[i].id,
-                    inputs[i].region};
-                regions |= inputs[i].region;
-                if (members[member_count].weight != members[tier.begin].weight)
-                    tier.same_weights = false;
-                member_count++;
-            } else if (inputs[i].rank > rank && inputs[i].rank < next) {
-                next = inputs[i].rank;
-            }
+            tier.weight += inputs[i].weight;
+            members[member_count] = (struct balance_member){
+                inputs[i].health_state, i, inputs[i].weight, tier.weight, inputs[i].id,
+                inputs[i].region};
+            regions |= inputs[i].region;
+            if (members[member_count].weight != members[tier.begin].weight)
+                tier.same_weights = false;
+            member_count++;
         }
         tier.end = member_count;
-        if (tier.end > tier.begin) {
-            if (with_rings && !build_ring(arena, members, &tier))
-                return false;
-            tiers[tier_count++] = tier;
-        }
-        rank = next;
+        if (with_rings && !build_ring(arena, members, &tier))
+            return false;
+        tiers[tier_count++] = tier;
     }
     *ret_set = (struct balance_set){.members = members,
                                     .tiers = tiers,

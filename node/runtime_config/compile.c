@@ -226,6 +226,7 @@ enum result runtime_config_compile(const struct catalog *catalog,
         result = compile_relay(&compile, err);
     arena_deinit(&compile.scratch);
     cow_map_deinit(&compile.touched_services);
+    cow_map_deinit(&compile.health_settings);
     if (result != GW_OK) {
         runtime_config_dispose(runtime);
         return error_wrap(err, "compile revision %llu",

@@ -1,6 +1,8 @@
 /* Compiles a Service's circuit breaker rules and health check settings. */
 #include "node/runtime_config/runtime_config_internal.h"
 
+#include "node/runtime_config/health_settings.h"
+
 #define REQUEST_MS 15000 /* used if the Cluster's timeout is unlimited or too long */
 
 /* Field numbers in model/kinds/kind_service_health.c. */
@@ -19,29 +21,8 @@ static enum health_type type_of(const struct service_spec *spec)
     return spec->tls != NULL ? HEALTH_HTTPS : HEALTH_HTTP;
 }
 
-static const struct target_health_settings *keep(struct arena *arena,
-                                                 const struct target_health_settings *watch)
-{
-    struct target_health_settings *kept = arena_alloc(arena, sizeof *kept);
-    uint16_t *expect = arena_alloc(arena, (watch->expect_count + 1) * sizeof *expect);
-
-    if (kept == NULL || expect == NULL)
-        return NULL;
-    if (watch->expect_count > 0)
-        memcpy(expect, watch->expect, watch->expect_count * sizeof *expect);
-    *kept = *watch;
-    kept->path = arena_copy(arena, watch->path);
-    kept->host = arena_copy(arena, watch->host);
-    kept->method = arena_copy(arena, watch->method);
-    kept->expect = expect;
-    return kept->path.data == NULL || kept->host.data == NULL || kept->method.data == NULL
-               ? NULL
-               : kept;
-}
-
-bool compile_health_settings(struct compile *compile, struct arena *arena,
-                             const struct service_spec *spec, uint64_t revision,
-                             struct target_service *service)
+bool compile_health_settings(struct compile *compile, const struct service_spec *spec,
+                             uint64_t revision, struct target_service *service)
 {
     const struct cluster_spec *cluster = catalog_settings(compile->catalog);
     const struct service_health *health = &spec->health;
@@ -71,6 +52,6 @@ bool compile_health_settings(struct compile *compile, struct arena *arena,
         .is_timeout_set = field_is_set(health, HEALTH_FIELD_TIMEOUT)};
     rules_of_service(&watch.rules, spec, &cluster->verdicts, service->endpoint_count, 0);
     service->revision = revision;
-    service->watch = keep(arena, &watch);
+    service->watch = health_settings_share(&compile->health_settings, &watch);
     return service->watch != NULL;
 }

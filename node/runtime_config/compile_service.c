@@ -66,7 +66,7 @@ static uint32_t rank_of(const struct compile *compile, const struct service_spec
     return rank == UINT32_MAX ? rank : rank * DISCOVERED_TIERS + endpoint->tier;
 }
 
-/* Most regions, zones and DNS names are empty, and take no memory. */
+/* Most regions and DNS names are empty, and take no memory. */
 static struct slice copy_text(struct arena *arena, struct slice text)
 {
     return text.size == 0 ? SLICE("") : arena_copy(arena, text);
@@ -87,7 +87,7 @@ static bool compile_labels(struct arena *arena, const struct endpoint_spec *spec
             return false;
     }
     ret_endpoint->labels = labels;
-    ret_endpoint->label_count = spec->labels.count;
+    ret_endpoint->label_count = (uint32_t)spec->labels.count;
     return true;
 }
 
@@ -96,26 +96,25 @@ static enum result compile_endpoint(struct arena *arena, struct slice service,
                                     struct target_endpoint *ret_endpoint, struct error *err)
 {
     const struct endpoint_spec *spec = &given->spec;
-    struct slice host;
-
-    if (!endpoint_address_parse(spec->address, &host, &ret_endpoint->port))
+    /* One allocation holds the key, which contains the host, and the name. */
+    const struct slice text =
+        arena_printf(arena, "%.*s/%.*s%c%.*s", SLICE_ARG(service), SLICE_ARG(spec->address),
+                     '\0', SLICE_ARG(spec->name));
+    ret_endpoint->dns = copy_text(arena, given->dns);
+    ret_endpoint->region = copy_text(arena, spec->region);
+    if (text.data == NULL || ret_endpoint->dns.data == NULL ||
+        ret_endpoint->region.data == NULL || !compile_labels(arena, spec, ret_endpoint))
+        return error_set(err, GW_NO_MEMORY, "compile endpoint");
+    const size_t address_at = service.size + 1;
+    ret_endpoint->key = slice_sub(text, 0, address_at + spec->address.size);
+    ret_endpoint->name = slice_from(text, ret_endpoint->key.size + 1);
+    if (!endpoint_address_parse(slice_from(ret_endpoint->key, address_at),
+                                &ret_endpoint->host, &ret_endpoint->port))
         return error_set(err, GW_INVALID,
                          "endpoint %.*s: invalid address '%.*s': expected host:port",
                          SLICE_ARG(spec->name), SLICE_ARG(spec->address));
-    ret_endpoint->key =
-        arena_printf(arena, "%.*s/%.*s", SLICE_ARG(service), SLICE_ARG(spec->address));
-    ret_endpoint->name = copy_text(arena, spec->name);
-    ret_endpoint->dns = copy_text(arena, given->dns);
-    ret_endpoint->host = copy_text(arena, host);
-    ret_endpoint->region = copy_text(arena, spec->region);
-    ret_endpoint->zone = copy_text(arena, spec->zone);
     ret_endpoint->id = hash_stable(ret_endpoint->key);
     ret_endpoint->weight = (unsigned)(spec->weight < 0 ? 0 : spec->weight);
-    if (ret_endpoint->key.data == NULL || ret_endpoint->name.data == NULL ||
-        ret_endpoint->dns.data == NULL || ret_endpoint->host.data == NULL ||
-        ret_endpoint->region.data == NULL || ret_endpoint->zone.data == NULL ||
-        !compile_labels(arena, spec, ret_endpoint))
-        return error_set(err, GW_NO_MEMORY, "compile endpoint");
     return GW_OK;
 }
 
@@ -313,8 +312,9 @@ static enum result lay_out(const struct layout *layout, struct arena *arena,
     if ((spec->hash != NULL && service->hash_name.data == NULL) ||
         !compile_sticky_cookie(arena, spec, layout->context.shares_cookie, service) ||
         !compile_dns_names(arena, spec, service) ||
-        !compile_health_settings(layout->compile, arena, spec,
-                                 layout->resource->mod_revision, service))
+        (!layout->is_measuring &&
+         !compile_health_settings(layout->compile, spec, layout->resource->mod_revision,
+                                  service)))
         return error_set(err, GW_NO_MEMORY, "compile service");
     return GW_OK;
 }

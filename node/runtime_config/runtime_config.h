@@ -39,29 +39,30 @@ struct target_endpoint {
     struct slice key;  /* "service/address:port" */
     struct slice name; /* as configured; "address:port" if from DNS */
     struct slice dns;  /* the DNS name that resolved to it; empty: configured */
-    struct slice host; /* to resolve or parse */
-    uint16_t port;
-    struct slice region, zone;
-    const struct pair *labels; /* none if from DNS */
-    size_t label_count;
-    unsigned weight;                  /* 0: no new requests */
+    struct slice host; /* to resolve or parse; no NUL follows it */
+    struct slice region;
+    const struct pair *labels;        /* none if from DNS */
     struct health_slot *health_state; /* borrowed from the runtime config's reference */
+    uint64_t id;                      /* of the key, the same on every node */
+    uint32_t label_count;
+    unsigned weight; /* 0: no new requests */
+    uint32_t index;  /* within the service */
+    uint16_t port;
     bool is_home; /* in this node's region, or else the nearest; panic mode counts these */
-    uint32_t index; /* within the service */
-    uint64_t id;    /* of the key, the same on every node */
 };
 
-/* Health check and circuit breaker settings. */
+/* Health check and circuit breaker settings, which Services may share. */
 struct target_health_settings {
-    struct breaker_rules rules;      /* without the revision, which is in the Service */
-    uint32_t panic_below;            /* share of endpoints available, in 1/10,000 */
-    uint32_t request_ms;             /* timeout of a trial request */
-    enum health_type type;           /* never auto */
     struct slice path, host, method; /* host empty: the endpoint's */
-    uint16_t port;                   /* 0: the endpoint's */
     const uint16_t *expect;          /* see status_matches */
+    /* No pointers from here on: health_settings.c compares the bytes. */
+    struct breaker_rules rules; /* without the revision, which is in the Service */
+    uint32_t panic_below;       /* share of endpoints available, in 1/10,000 */
+    uint32_t request_ms;        /* timeout of a trial request */
+    enum health_type type;      /* never auto */
     uint32_t expect_count;
     uint32_t interval_ms, timeout_ms, fall, rise, probers;
+    uint16_t port;                        /* 0: the endpoint's */
     bool is_interval_set, is_timeout_set; /* by the user */
 };
 

@@ -71,6 +71,7 @@ struct compile {
     bool is_out_of_memory; /* while reading a file or a secret, which must not be cached */
     struct slice subject;  /* "Route/hello", for warnings */
     struct cow_map touched_services; /* see compile_services.c */
+    struct cow_map health_settings;  /* see health_settings.h */
 };
 
 /* The arena of the object that is being compiled. */
@@ -107,9 +108,8 @@ bool compile_dns_names(struct arena *arena, const struct service_spec *spec,
                        struct target_service *service);
 /* compile_health.c: call it after the Service's endpoints are compiled. False: out of
  * memory. */
-bool compile_health_settings(struct compile *compile, struct arena *arena,
-                             const struct service_spec *spec, uint64_t revision,
-                             struct target_service *service);
+bool compile_health_settings(struct compile *compile, const struct service_spec *spec,
+                             uint64_t revision, struct target_service *service);
 /* compile_consumers.c */
 enum result compile_consumers(struct compile *compile, struct error *err);
 enum result compile_key_sets(struct compile *compile, struct error *err);

@@ -1,6 +1,7 @@
 /* Lookups of Services in a runtime config, and their reference counts. */
 #include "node/runtime_config/service_set.h"
 
+#include "node/runtime_config/health_settings.h"
 #include "node/runtime_config/runtime_config_internal.h"
 
 void service_set_share(const struct service_set *set, struct service_set *ret_copy)
@@ -36,6 +37,7 @@ void compiled_service_free(struct cow_item *item)
         service->tls->undial(target->tls);
         service->tls->undial(target->check_tls);
     }
+    health_settings_unref(target->watch);
     service_handle_unref(target->handle);
     arena_deinit(&arena);
 }

@@ -17,7 +17,8 @@ struct service_context {
     bool shares_cookie; /* another Service has the same sticky cookie name */
 };
 
-/* Holds a reference of each handle, health slot and TLS context in `target`. */
+/* Holds a reference of the handle, the health settings, and each health slot and TLS
+ * context in `target`. */
 struct compiled_service {
     struct target_service target;
     struct cow_item item;

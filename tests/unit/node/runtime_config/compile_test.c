@@ -222,6 +222,48 @@ static void policies_are_those_of_route_and_listener(void **state)
     assert_null(runtime_config_route_plan(w->runtime, SLICE("absent")));
 }
 
+static const struct target_health_settings *health_of(const struct runtime_config *runtime,
+                                                      const char *name)
+{
+    return runtime_config_service(runtime, slice_from_string(name))->watch;
+}
+
+#define CHECKED(name, fields)                                             \
+    "---\napiVersion: gw/v1\nkind: Service\nmetadata: {name: " name "}\n" \
+    "spec: {endpoints: [{name: e, address: 'h:1'}], " fields "}\n"
+
+static void only_equal_health_settings_are_shared(void **state)
+{
+    /* clang-format off */
+    static const char text[] =
+        CHECKED("first", "health: {path: /a, host: bc, expect: [200]}")
+        CHECKED("equal", "health: {path: /a, host: bc, expect: [200]}, drain: 1s")
+        CHECKED("path", "health: {path: /ab, host: c, expect: [200]}")
+        CHECKED("host", "health: {path: /a, host: bd, expect: [200]}")
+        CHECKED("status", "health: {path: /a, host: bc, expect: [204]}")
+        CHECKED("port", "health: {path: /a, host: bc, expect: [200], port: 81}")
+        CHECKED("rules", "health: {path: /a, host: bc, expect: [200]}, breaker: {probes: 9}");
+    /* clang-format on */
+    static const char *const others[] = {"path", "host", "status", "port", "rules"};
+    struct compile_options options = options_of(((struct world *)*state)->health_state);
+    struct catalog catalog;
+    struct runtime_config *runtime;
+    struct error err = ERROR_NONE;
+
+    catalog_read(&catalog, slice_from_string(text));
+    assert_int_equal(runtime_config_compile(&catalog, &options, &runtime, &err), GW_OK);
+    const struct target_health_settings *first = health_of(runtime, "first");
+    assert_ptr_equal(health_of(runtime, "equal"), first);
+    for (size_t i = 0; i < sizeof others / sizeof others[0]; i++)
+        assert_ptr_not_equal(health_of(runtime, others[i]), first);
+    assert_text(first->path, "/a");
+    assert_text(first->host, "bc");
+    assert_text(first->method, "GET");
+    assert_int_equal(first->expect[0], 200);
+    runtime_config_unref(runtime);
+    catalog_deinit(&catalog);
+}
+
 static void services_carry_endpoints_slots_and_localities(void **state)
 {
     struct world *w = *state;
@@ -820,6 +862,7 @@ int main(void)
         TEST(policies_are_those_of_route_and_listener),
         cmocka_unit_test(what_dns_found_stands_beside_what_is_configured),
         cmocka_unit_test(srv_priorities_are_tiers_and_weights_multiply),
+        TEST(only_equal_health_settings_are_shared),
         TEST(services_carry_endpoints_slots_and_localities),
         cmocka_unit_test(localities_are_zone_region_and_failover_list),
         TEST(listeners_are_those_of_this_node),
