@@ -20,6 +20,7 @@ static void subject_free(struct subject *subject)
     wheel_stop(&subject->arbiter->wheel, &subject->timer);
     free(subject->record);
     free(subject->words);
+    free(subject->lease_input);
     free(subject);
 }
 
@@ -260,19 +261,29 @@ static struct word *word_of(struct subject *subject, uint64_t node)
     return &words[subject->word_count++];
 }
 
-static void hear_claim(struct subject *subject, const struct message_item *item,
+/* Allocates what the item needs. False: out of memory. */
+static bool reserve_lease_input(struct subject *subject, const struct message_item *item)
+{
+    if (item->type != MESSAGE_CLAIM && item->type != MESSAGE_PROBED)
+        return true;
+    if (subject->lease_input == NULL)
+        subject->lease_input = calloc(1, sizeof *subject->lease_input);
+    return subject->lease_input != NULL;
+}
+
+static void hear_claim(struct claim claims[ARBITER_CLAIMS], const struct message_item *item,
                        uint64_t now_ms)
 {
     size_t place = 0;
 
     /* Replaces this node's previous claim, or else the oldest. */
-    while (place < ARBITER_CLAIMS - 1 && subject->claims[place].node != item->vote.node)
+    while (place < ARBITER_CLAIMS - 1 && claims[place].node != item->vote.node)
         place++;
-    if (subject->claims[place].node != item->vote.node)
+    if (claims[place].node != item->vote.node)
         place = 0;
-    memmove(&subject->claims[place], &subject->claims[place + 1],
-            (ARBITER_CLAIMS - 1 - place) * sizeof subject->claims[0]);
-    subject->claims[ARBITER_CLAIMS - 1] =
+    memmove(&claims[place], &claims[place + 1],
+            (ARBITER_CLAIMS - 1 - place) * sizeof claims[0]);
+    claims[ARBITER_CLAIMS - 1] =
         (struct claim){item->vote.node, item->number, item->timeout_ms, now_ms};
 }
 
@@ -291,7 +302,7 @@ void arbiter_receive(struct arbiter *arbiter, const struct message_item *item,
         return;
     }
     struct word *word = word_of(subject, item->vote.node);
-    if (word == NULL) {
+    if (word == NULL || !reserve_lease_input(subject, item)) {
         arbiter->counters.dropped++;
         return;
     }
@@ -302,11 +313,11 @@ void arbiter_receive(struct arbiter *arbiter, const struct message_item *item,
             word->vote.at_ms = now_ms;
         break;
     case MESSAGE_CLAIM:
-        hear_claim(subject, item, now_ms);
+        hear_claim(subject->lease_input->claims, item, now_ms);
         break;
     case MESSAGE_PROBED:
-        if (item->epoch >= subject->result.epoch)
-            subject->result = *item; /* its key is not looked at again */
+        if (item->epoch >= subject->lease_input->result.epoch)
+            subject->lease_input->result = *item; /* its key is not looked at again */
         break;
     case MESSAGE_STEP:
         word->step_epoch = item->epoch;

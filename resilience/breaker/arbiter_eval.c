@@ -336,8 +336,8 @@ static bool weigh_claims(struct look *look)
 {
     struct subject *subject = look->subject;
 
-    for (int i = 0; i < ARBITER_CLAIMS; i++) {
-        const struct claim *claim = &subject->claims[i];
+    for (int i = 0; subject->lease_input != NULL && i < ARBITER_CLAIMS; i++) {
+        struct claim *claim = &subject->lease_input->claims[i];
 
         if (claim->number == 0 || claim->heard_ms + ARBITER_CLAIM_MS < look->now_ms)
             continue;
@@ -346,7 +346,7 @@ static bool weigh_claims(struct look *look)
                                                 .node = claim->node,
                                                 .number = claim->number,
                                                 .timeout_ms = claim->timeout_ms})) {
-            subject->claims[i].number = 0;
+            claim->number = 0;
             return true;
         }
     }
@@ -356,10 +356,12 @@ static bool weigh_claims(struct look *look)
 static bool weigh_result(struct look *look)
 {
     struct subject *subject = look->subject;
-    const struct message_item *result = &subject->result;
     const uint64_t epoch = subject->record != NULL ? subject->record->lease.epoch : 0;
     size_t live = 0;
 
+    if (subject->lease_input == NULL)
+        return false;
+    const struct message_item *result = &subject->lease_input->result;
     if (result->epoch == 0 || result->epoch != epoch)
         return false; /* its lease has ended, or is not known here yet */
     if (arbiter_voter(look->arbiter, result->vote.node, subject) == NULL)
@@ -445,12 +447,13 @@ static uint64_t wake_of(const struct arbiter *arbiter, const struct subject *sub
         sooner(&wake_ms, arbiter->hearing_ms, now_ms);
     if (breaker_due_ms(record) != 0)
         sooner(&wake_ms, breaker_due_ms(record), now_ms);
-    for (int i = 0; i < ARBITER_CLAIMS; i++)
-        if (subject->claims[i].number != 0 &&
-            subject->claims[i].heard_ms + ARBITER_CLAIM_MS > now_ms) {
+    for (int i = 0; subject->lease_input != NULL && i < ARBITER_CLAIMS; i++) {
+        const struct claim *claim = &subject->lease_input->claims[i];
+        if (claim->number != 0 && claim->heard_ms + ARBITER_CLAIM_MS > now_ms) {
             sooner(&wake_ms, record->next_ms, now_ms);
             sooner(&wake_ms, record->lease.until_ms, now_ms);
         }
+    }
     if (record->state == BREAKER_RECOVERING) {
         const struct breaker_rules *rules = &record->rules;
 

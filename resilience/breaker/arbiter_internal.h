@@ -32,15 +32,20 @@ struct claim {
     uint64_t node, number, timeout_ms, heard_ms;
 };
 
+/* What nodes send only about a key whose breaker is open. */
+struct lease_input {
+    struct claim claims[ARBITER_CLAIMS]; /* by when they were heard; number 0: none */
+    struct message_item result; /* of a probe; epoch 0: none. Its key is not kept */
+};
+
 struct subject { /* a key */
     struct slice key;
     struct verdict_key parts;
     struct breaker *record; /* owned, from breaker_clone(); NULL: there is none */
     struct word *words;     /* owned */
     size_t word_count;
-    struct claim claims[ARBITER_CLAIMS]; /* by when they were heard; number 0: none */
-    struct message_item result; /* of a probe; epoch 0: none. Its key is not kept */
-    uint64_t asked_ms, held_ms; /* no further ask, or action, before these times */
+    struct lease_input *lease_input; /* owned; NULL: none has arrived */
+    uint64_t asked_ms, held_ms;      /* no further ask, or action, before these times */
     uint64_t dissenter,
         dissent_ms;      /* the only node voting bad, and when it becomes suspect */
     uint64_t doubted_ms; /* until then an egress failure is suspected; 0: it is not */

@@ -65,6 +65,8 @@ void observed_drop(struct observer *observer, struct observed *observed)
     list_remove(&observed->sibling);
     list_remove(&observed->route_link);
     list_remove(&observed->telling);
+    window_deinit(&observed->window);
+    free(observed->claims);
     free(observed->record);
     free(observed);
 }
@@ -241,8 +243,12 @@ static bool keep_record(struct observed *observed, const struct breaker *record)
 {
     struct breaker *clone = NULL;
 
-    if (record != NULL && (clone = breaker_clone(record)) == NULL)
-        return false;
+    if (record != NULL) {
+        if (observed->claims == NULL)
+            observed->claims = calloc(OBSERVER_CLAIMS, sizeof *observed->claims);
+        if (observed->claims == NULL || (clone = breaker_clone(record)) == NULL)
+            return false;
+    }
     free(observed->record);
     observed->record = clone;
     return true;

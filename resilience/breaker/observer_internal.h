@@ -121,7 +121,9 @@ struct observed {
     struct probe probe;
     uint64_t barred, floor_ms;
     uint64_t back_ms; /* when a check passed after failed ones; 0 after any failure */
-    struct claim claims[OBSERVER_CLAIMS]; /* a ring, indexed by claim_count */
+    /* A ring of OBSERVER_CLAIMS, indexed by claim_count. Owned; NULL until the key has had
+     * a record, without which there is no lease to claim. */
+    struct claim *claims;
     unsigned claim_count;
     uint64_t claim_ms, epoch_done;
     struct {

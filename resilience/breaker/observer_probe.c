@@ -79,7 +79,7 @@ const struct claim *probe_claim(struct observer *observer, struct observed *obse
 
 static const struct claim *find_claim(const struct observed *observed, uint64_t number)
 {
-    for (size_t i = 0; i < OBSERVER_CLAIMS; i++) {
+    for (size_t i = 0; observed->claims != NULL && i < OBSERVER_CLAIMS; i++) {
         if (observed->claims[i].number == number && number != 0)
             return &observed->claims[i];
     }

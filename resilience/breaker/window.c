@@ -4,7 +4,7 @@
  * and sums skip expired parts, so an idle window needs no timer. */
 #include "resilience/breaker/window.h"
 
-#include <string.h>
+#include <stdlib.h>
 
 static uint64_t part_now(const struct window *window, uint64_t now_ms)
 {
@@ -15,9 +15,14 @@ static uint64_t part_now(const struct window *window, uint64_t now_ms)
 
 static void part_clear(struct window *window, size_t at)
 {
-    window->good[at] = window->bad[at] = window->unreachable[at] = window->lost[at] = 0;
+    struct window_failures *failures = window->failures;
+
+    window->good[at] = 0;
+    if (failures == NULL)
+        return;
+    failures->bad[at] = failures->unreachable[at] = failures->lost[at] = 0;
     for (size_t i = 0; i < WINDOW_CLIENTS; i++)
-        window->clients[i].failures[at] = 0;
+        failures->clients[i].failures[at] = 0;
 }
 
 /* Returns the index of the current part. */
@@ -55,8 +60,20 @@ static uint32_t total(const struct window *window, const uint32_t parts[WINDOW_P
     return sum;
 }
 
+static uint32_t total_bad(const struct window *window, uint64_t now_ms)
+{
+    return window->failures == NULL ? 0 : total(window, window->failures->bad, now_ms);
+}
+
+void window_deinit(struct window *window)
+{
+    free(window->failures);
+    window->failures = NULL;
+}
+
 void window_clear(struct window *window)
 {
+    window_deinit(window);
     *window = (struct window){.newest = window->newest,
                               .part_ms = window->part_ms,
                               .well = {window->well[0], window->well[1]}};
@@ -99,11 +116,11 @@ static void give_back(const struct window *window, struct window_client *client,
 static void count_client(struct window *window, uint64_t client, uint32_t count, size_t at,
                          uint64_t now_ms)
 {
-    struct window_client *slot = NULL;
+    struct window_client *clients = window->failures->clients, *slot = NULL;
     uint32_t least = count;
 
     for (size_t i = 0; i < WINDOW_CLIENTS; i++) {
-        struct window_client *other = &window->clients[i];
+        struct window_client *other = &clients[i];
         if (other->client == client) {
             slot = other;
             break;
@@ -116,11 +133,11 @@ static void count_client(struct window *window, uint64_t client, uint32_t count,
     }
     if (slot == NULL) {
         for (size_t i = 0; i < WINDOW_CLIENTS; i++) {
-            give_back(window, &window->clients[i], least);
-            if (total(window, window->clients[i].failures, now_ms) == 0)
-                slot = &window->clients[i];
+            give_back(window, &clients[i], least);
+            if (total(window, clients[i].failures, now_ms) == 0)
+                slot = &clients[i];
         }
-        window->lost[at] += least;
+        window->failures->lost[at] += least;
         count -= least;
     }
     if (slot == NULL || count == 0)
@@ -135,7 +152,6 @@ void window_bad(struct window *window, const struct breaker_rules *rules, uint32
     if (count == 0)
         return;
     size_t at = advance(window, rules, now_ms);
-    window->bad[at] += count;
     if (window->run == 0) {
         window->is_flaky = window->bad_ms != 0 && window->streak < WINDOW_STEADY;
         window->run_ms = now_ms;
@@ -149,6 +165,11 @@ void window_bad(struct window *window, const struct breaker_rules *rules, uint32
         window->is_run_mixed = window->run > 1;
     else if (client != window->run_client)
         window->is_run_mixed = true;
+    if (window->failures == NULL)
+        window->failures = calloc(1, sizeof *window->failures);
+    if (window->failures == NULL)
+        return;
+    window->failures->bad[at] += count;
     if (client != 0)
         count_client(window, client, count, at, now_ms);
 }
@@ -157,7 +178,8 @@ void window_unreachable(struct window *window, const struct breaker_rules *rules
                         uint32_t count, uint64_t client, uint64_t now_ms)
 {
     window_bad(window, rules, count, client, now_ms);
-    window->unreachable[window->newest % WINDOW_PARTS] += count;
+    if (window->failures != NULL)
+        window->failures->unreachable[window->newest % WINDOW_PARTS] += count;
     window->run_unreachable += count;
 }
 
@@ -276,15 +298,18 @@ struct window_sum window_sum(const struct window *const *windows, size_t count,
 
     for (size_t i = 0; i < count; i++) {
         const struct window *window = windows[i];
-        uint32_t failures = total(window, window->bad, now_ms);
-        sum.failures += failures;
-        sum.unreachable += total(window, window->unreachable, now_ms);
-        sum.requests += failures + total(window, window->good, now_ms);
-        crowd.lost += total(window, window->lost, now_ms);
+        const struct window_failures *failures = window->failures;
+        const uint32_t bad = total_bad(window, now_ms);
+        sum.failures += bad;
+        sum.requests += bad + total(window, window->good, now_ms);
+        if (failures == NULL)
+            continue;
+        sum.unreachable += total(window, failures->unreachable, now_ms);
+        crowd.lost += total(window, failures->lost, now_ms);
         for (size_t c = 0; c < WINDOW_CLIENTS; c++) {
-            uint32_t has = total(window, window->clients[c].failures, now_ms);
+            uint32_t has = total(window, failures->clients[c].failures, now_ms);
             if (has > 0)
-                crowd_add(&crowd, window->clients[c].client, has);
+                crowd_add(&crowd, failures->clients[c].client, has);
         }
     }
     for (size_t i = 0; i < WINDOW_CLIENTS; i++) {
@@ -316,7 +341,7 @@ bool window_sum_is_bad(const struct window_sum *sum, const struct breaker_rules 
 
 static bool is_better(const struct window *a, const struct window *b, uint64_t now_ms)
 {
-    uint64_t a_bad = total(a, a->bad, now_ms), b_bad = total(b, b->bad, now_ms);
+    uint64_t a_bad = total_bad(a, now_ms), b_bad = total_bad(b, now_ms);
     uint64_t a_all = a_bad + total(a, a->good, now_ms);
     uint64_t b_all = b_bad + total(b, b->good, now_ms);
 

@@ -2,13 +2,15 @@
  * Service.
  *
  * It is a ring of ten parts, so an outcome expires with a precision of a tenth of the
- * window. Failing clients are counted in eight slots (Misra and Gries, 1982), about 500
- * bytes per endpoint. A client with a large share of the failures is always among them. The
+ * window. Failing clients are counted in eight slots (Misra and Gries, 1982).
+ * A client with a large share of the failures is always among them. The
  * counts that the slots lose are attributed to the largest client, so a single failing
  * client is never mistaken for several. As a result, an outage that mostly affects one
  * client is detected slightly later.
  *
- * Pure. The caller may use any one clock. */
+ * The counts of failures take about 500 bytes, which the first failure allocates. Without
+ * memory for them, a failure counts only towards the run. The caller may use any one clock.
+ */
 #ifndef GW_RESILIENCE_BREAKER_WINDOW_H
 #define GW_RESILIENCE_BREAKER_WINDOW_H
 
@@ -30,17 +32,22 @@ struct window_well {
     uint64_t client, at_ms;
 };
 
-struct window {      /* all zero: no outcomes yet */
-    uint64_t newest; /* number of the newest part, which stands at newest % WINDOW_PARTS */
-    uint32_t part_ms;
-    uint32_t good[WINDOW_PARTS], bad[WINDOW_PARTS];
+struct window_failures {
+    uint32_t bad[WINDOW_PARTS];
     uint32_t unreachable[WINDOW_PARTS]; /* those of `bad` that were connection failures */
     uint32_t lost[WINDOW_PARTS];        /* failures that were subtracted from all slots */
     struct window_client clients[WINDOW_CLIENTS];
-    struct window_well well[2];
+};
+
+struct window {      /* all zero: no outcomes yet */
+    uint64_t newest; /* number of the newest part, which stands at newest % WINDOW_PARTS */
+    uint32_t part_ms;
+    uint32_t good[WINDOW_PARTS];
     uint32_t run; /* failures since the last success, however long ago they were */
-    uint64_t run_ms, run_client; /* of the first of them */
-    bool is_run_mixed;           /* they are of several clients */
+    struct window_failures *failures; /* owned; NULL: none since it was cleared */
+    struct window_well well[2];
+    uint64_t run_ms, run_client; /* of the run's first failure */
+    bool is_run_mixed;           /* its failures are of several clients */
     bool is_flaky; /* fewer than WINDOW_STEADY successes separate them from earlier ones */
     uint32_t run_unreachable; /* the connection failures among them */
     uint32_t streak;          /* successes since the last failure */
@@ -49,6 +56,7 @@ struct window {      /* all zero: no outcomes yet */
     uint64_t good_ms, bad_ms; /* of the last; 0: never */
 };
 
+void window_deinit(struct window *window);
 /* Clears the outcomes but keeps the successful clients, so a client that fails next is not
  * taken for the only one. */
 void window_clear(struct window *window);

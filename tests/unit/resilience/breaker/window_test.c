@@ -40,6 +40,7 @@ static void half_of_twenty_requests_failing_is_bad(void **state)
     assert_false(is_bad(&window, 1500));
     window_bad(&window, &rules, 1, CAROL, 1600);
     assert_true(is_bad(&window, 1600));
+    window_deinit(&window);
 }
 
 static void outcomes_are_forgotten_after_the_window(void **state)
@@ -56,6 +57,7 @@ static void outcomes_are_forgotten_after_the_window(void **state)
     assert_int_equal(sum_of(&window, 11000).clients, 0);
     window_good(&window, &rules, 1, ALICE, 500000);
     assert_int_equal(sum_of(&window, 500000).requests, 1);
+    window_deinit(&window);
 }
 
 static void few_requests_need_five_failures_in_a_row(void **state)
@@ -73,6 +75,7 @@ static void few_requests_need_five_failures_in_a_row(void **state)
     /* Consecutive failures count however far apart they are, even one a minute. */
     window_bad(&window, &rules, 1, ALICE, 66000);
     assert_true(is_bad(&window, 66000));
+    window_deinit(&window);
 }
 
 static void a_busy_endpoint_does_not_fall_for_five_in_a_row(void **state)
@@ -84,6 +87,7 @@ static void a_busy_endpoint_does_not_fall_for_five_in_a_row(void **state)
     window_bad(&window, &rules, 5, ALICE, 1000);
     window_bad(&window, &rules, 5, BOB, 1000);
     assert_false(is_bad(&window, 1000));
+    window_deinit(&window);
 }
 
 static void one_client_among_several_switches_nothing_off(void **state)
@@ -98,6 +102,7 @@ static void one_client_among_several_switches_nothing_off(void **state)
     /* With a second failing client, the failures of both count. */
     window_bad(&window, &rules, 10, CAROL, 1200);
     assert_true(is_bad(&window, 1200));
+    window_deinit(&window);
 }
 
 static void a_client_that_is_alone_is_believed(void **state)
@@ -111,6 +116,7 @@ static void a_client_that_is_alone_is_believed(void **state)
     assert_false(is_bad(&window, 10000)); /* Bob was well just now */
     window_bad(&window, &rules, 25, ALICE, 11500);
     assert_true(is_bad(&window, 11500));
+    window_deinit(&window);
 }
 
 static void five_in_a_row_must_be_of_two_clients(void **state)
@@ -123,6 +129,7 @@ static void five_in_a_row_must_be_of_two_clients(void **state)
     assert_false(is_bad(&window, 1100));
     window_bad(&window, &rules, 1, CAROL, 1200);
     assert_true(is_bad(&window, 1200));
+    window_deinit(&window);
 }
 
 static void a_run_that_follows_other_failures_closely_is_flaky(void **state)
@@ -139,6 +146,7 @@ static void a_run_that_follows_other_failures_closely_is_flaky(void **state)
     window_unreachable(&window, &rules, 2, ALICE, 1000);
     assert_false(window.is_flaky);
     assert_int_equal(window.run_unreachable, 2);
+    window_deinit(&window);
 }
 
 static void failures_without_a_known_client_count_as_separate_clients(void **state)
@@ -149,6 +157,7 @@ static void failures_without_a_known_client_count_as_separate_clients(void **sta
     window_good(&window, &rules, 5, BOB, 1000);
     window_bad(&window, &rules, 30, 0, 1100);
     assert_true(is_bad(&window, 1100));
+    window_deinit(&window);
 }
 
 /* More clients than slots. One client causes nine tenths of all failures. */
@@ -167,6 +176,7 @@ static void a_loud_client_is_known_among_hundreds(void **state)
     assert_int_equal(sum.failures, 900);
     assert_true(sum.weighed_failures <= 2 * quiet);
     assert_false(window_sum_is_bad(&sum, &rules));
+    window_deinit(&window);
 }
 
 static void an_outage_that_all_see_is_bad_whatever_their_number(void **state)
@@ -180,6 +190,7 @@ static void an_outage_that_all_see_is_bad_whatever_their_number(void **state)
     struct window_sum sum = sum_of(&window, 1300);
     assert_int_equal(sum.weighed_failures, 300);
     assert_true(window_sum_is_bad(&sum, &rules));
+    window_deinit(&window);
 }
 
 static void an_edited_window_begins_again(void **state)
@@ -192,6 +203,23 @@ static void an_edited_window_begins_again(void **state)
     window_bad(&window, &rules, 30, ALICE, 1000);
     window_good(&window, &shorter, 1, ALICE, 1000);
     assert_int_equal(sum_of(&window, 1000).requests, 1);
+    window_deinit(&window);
+}
+
+static void only_failures_allocate_memory(void **state)
+{
+    struct window window = {0};
+    (void)state;
+
+    window_good(&window, &rules, 5, BOB, 1000);
+    window_unreachable(&window, &rules, 0, BOB, 1000);
+    assert_null(window.failures);
+    assert_int_equal(sum_of(&window, 1000).requests, 5);
+    window_unreachable(&window, &rules, 2, BOB, 1000);
+    assert_int_equal(sum_of(&window, 1000).unreachable, 2);
+    window_clear(&window);
+    assert_null(window.failures);
+    assert_int_equal(sum_of(&window, 1000).requests, 0);
 }
 
 /* ---- services ---- */
@@ -226,6 +254,8 @@ static void a_service_is_judged_by_its_better_half(void **state)
     count = better(windows, 5, half, 1000);
     sum = window_sum(half, count, &rules, 1000);
     assert_true(window_sum_is_bad(&sum, &rules));
+    for (size_t i = 0; i < 5; i++)
+        window_deinit(&windows[i]);
 }
 
 static void a_row_of_failures_goes_over_endpoints(void **state)
@@ -245,6 +275,8 @@ static void a_row_of_failures_goes_over_endpoints(void **state)
     window_good(&windows[1], &rules, 1, ALICE, 1200);
     sum = window_sum(both, 2, &rules, 1200);
     assert_int_equal(sum.run, 0);
+    for (size_t i = 0; i < 4; i++)
+        window_deinit(&windows[i]);
 }
 
 int main(void)
@@ -262,6 +294,7 @@ int main(void)
         cmocka_unit_test(a_loud_client_is_known_among_hundreds),
         cmocka_unit_test(an_outage_that_all_see_is_bad_whatever_their_number),
         cmocka_unit_test(an_edited_window_begins_again),
+        cmocka_unit_test(only_failures_allocate_memory),
         cmocka_unit_test(a_service_is_judged_by_its_better_half),
         cmocka_unit_test(a_row_of_failures_goes_over_endpoints),
     };
