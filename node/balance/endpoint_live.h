@@ -18,17 +18,17 @@
 
 struct endpoint_live {
     uint32_t in_flight;
+    uint32_t run; /* failures in a row */
     bool has_sample;
+    bool was_down;      /* when last looked at */
     double ewma_us;     /* as of stamp_us */
     uint64_t stamp_us;  /* of the last sample */
     uint64_t failed_us; /* of the last failure; 0: none */
     double failures;    /* recent share of failed requests, as of failed_us */
     double rejections;  /* share of 4xx among the recent responses below 500 */
-    uint32_t run;       /* failures in a row */
-    uint64_t run_us;    /* when the first of them was */
+    uint64_t run_us;    /* when the first failure of `run` was */
     int64_t round;      /* of smooth weighted round robin */
     uint64_t since_us;  /* when its slow start began; 0: long ago */
-    bool was_down;      /* when last looked at */
     /* Requests in flight on all workers. Borrowed; NULL: each worker counts alone. */
     _Atomic uint32_t *of_node;
     struct suspicion *suspicion; /* of all workers; borrowed; NULL: never suspected */

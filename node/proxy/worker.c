@@ -354,8 +354,7 @@ enum result worker_start(const struct worker_options *options, struct worker **r
         memcpy(worker->node_name, name.data, name.size);
     rng_init_random(&worker->rng);
     buffer_pool_init(&worker->blocks);
-    table_init(&worker->pool.endpoints);
-    table_init(&worker->pool.services);
+    connection_pool_init(worker);
     table_init(&worker->queues.route_bulkheads);
     list_init(&worker->pool.with_idle);
     list_init(&worker->pool.unused);

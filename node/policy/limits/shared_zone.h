@@ -7,13 +7,13 @@
 #define GW_NODE_POLICY_LIMITS_SHARED_ZONE_H
 
 #include "base/list.h"
-#include "base/table.h"
+#include "node/policy/limits/chain_table.h"
 
 #include <pthread.h>
 
 struct shared_zone {
     pthread_mutex_t lock;
-    struct table entries;         /* kind and name -> struct entry */
+    struct chain_table entries;   /* kind and name -> struct entry */
     struct list_link waiters;     /* struct zone_waiter */
     _Atomic uint32_t slot_askers; /* requests that wake workers for a preemption */
 };

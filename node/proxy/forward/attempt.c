@@ -281,12 +281,9 @@ static void connect_fresh(struct exchange *exchange)
     struct endpoint *endpoint = exchange->endpoint;
     struct address address;
     exchange->was_reused = false;
-    if (endpoint->resolver == NULL) {
-        connect_to(exchange, &endpoint->address);
-        return;
-    }
     exchange->resolver_waiter.on_resolved = on_resolved;
-    switch (resolver_get(endpoint->resolver, &exchange->resolver_waiter, &address)) {
+    switch (
+        connection_pool_endpoint_address(endpoint, &exchange->resolver_waiter, &address)) {
     case RESOLVER_READY:
         connect_to(exchange, &address);
         break;

@@ -295,10 +295,9 @@ static struct hedge *hedge_new(struct exchange *exchange)
 /* Returns NULL if no address is known. */
 static const struct address *address_of(struct endpoint *endpoint, struct address *storage)
 {
-    if (endpoint->resolver == NULL)
-        return &endpoint->address;
-    return resolver_get(endpoint->resolver, NULL, storage) == RESOLVER_READY ? storage
-                                                                             : NULL;
+    return connection_pool_endpoint_address(endpoint, NULL, storage) == RESOLVER_READY
+               ? storage
+               : NULL;
 }
 
 static void begin(struct exchange *exchange, uint32_t index, uint64_t at_us, bool is_resend)

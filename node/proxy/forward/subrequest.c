@@ -239,10 +239,9 @@ static void connect_fresh(struct subrequest *subrequest)
 {
     struct worker *worker = subrequest->worker;
     struct endpoint *endpoint = endpoint_of(subrequest);
-    struct address address = endpoint->address;
+    struct address address;
     const enum resolver_result resolved =
-        endpoint->resolver == NULL ? RESOLVER_READY
-                                   : resolver_get(endpoint->resolver, NULL, &address);
+        connection_pool_endpoint_address(endpoint, NULL, &address);
 
     subrequest->was_reused = false;
     if (resolved == RESOLVER_WAITS && worker_now_ms(worker) < subrequest->resolve_due_ms) {

@@ -4,7 +4,6 @@
 
 #include "base/hash.h"
 #include "model/kinds/kind_service.h"
-#include "node/proxy/upstream/resolve.h"
 #include "node/proxy/upstream/upstream_conn.h"
 #include "node/proxy/upstream/upstream_h2_stream.h"
 
@@ -14,6 +13,22 @@
 
 /* How long an endpoint's measurements outlive the last configuration that named it. */
 #define UNUSED_MS 60000u
+
+static struct endpoint *endpoint_at(struct chain_link *link)
+{
+    return container_of(link, struct endpoint, in_pool);
+}
+
+static struct slice key_of(struct chain_link *link)
+{
+    return endpoint_at(link)->key;
+}
+
+void connection_pool_init(struct worker *worker)
+{
+    chain_table_init(&worker->pool.endpoints, key_of);
+    table_init(&worker->pool.services);
+}
 
 static bool address_of(struct slice host, uint16_t port, struct address *ret)
 {
@@ -34,48 +49,72 @@ bool connection_pool_needs_lookup(struct slice host)
     return !address_of(host, 1, &address);
 }
 
-struct endpoint *connection_pool_endpoint_ref(struct worker *worker, struct slice key,
-                                              struct slice host, uint16_t port)
+/* `address` is NULL for a name. Only its used bytes are kept: 16 of 136 for IPv4. */
+static struct endpoint *endpoint_alloc(struct slice key, const struct address *address)
 {
-    struct endpoint *endpoint = table_get(&worker->pool.endpoints, key);
-    if (endpoint != NULL) {
-        list_remove(&endpoint->in_unused);
-        endpoint->refs++;
-        return endpoint;
-    }
-    endpoint = calloc(1, sizeof *endpoint);
-    char *copy = slice_to_string(key);
-    if (endpoint == NULL || copy == NULL)
-        goto fail;
-    endpoint->key = slice_of(copy, key.size);
-    endpoint->worker = worker;
+    static_assert(sizeof address->storage <= UINT8_MAX, "address_size is one byte");
+    const size_t address_size = address == NULL ? 0 : address->size;
+    struct endpoint *endpoint = calloc(1, sizeof *endpoint + address_size + key.size + 1);
+
+    if (endpoint == NULL)
+        return NULL;
+    char *tail = (char *)(endpoint + 1);
+    if (address != NULL)
+        memcpy(tail, &address->storage, address_size);
+    endpoint->address_size = (uint8_t)address_size;
+    endpoint->key = slice_of(memcpy(tail + address_size, key.data, key.size), key.size);
     list_init(&endpoint->idle);
     list_init(&endpoint->pinned);
     list_init(&endpoint->h2);
     list_init(&endpoint->exchanges);
-    reconnect_init(endpoint);
+    return endpoint;
+}
+
+struct endpoint *connection_pool_endpoint_ref(struct worker *worker, struct slice key,
+                                              struct slice host, uint16_t port)
+{
+    struct chain_link *found = chain_table_get(&worker->pool.endpoints, key);
+    if (found != NULL) {
+        list_remove(&endpoint_at(found)->in_unused);
+        endpoint_at(found)->refs++;
+        return endpoint_at(found);
+    }
+    struct address address;
+    const bool is_name = !address_of(host, port, &address);
+    struct endpoint *endpoint = endpoint_alloc(key, is_name ? NULL : &address);
+    if (endpoint == NULL)
+        return NULL;
+    endpoint->worker = worker;
     endpoint->live.suspicion = shared_zone_ref(&worker->shared_counters->shared_zone, 'h',
                                                key, sizeof(struct suspicion));
     if (endpoint->live.suspicion == NULL)
         goto fail;
-    if (!address_of(host, port, &endpoint->address)) {
+    if (is_name) {
         endpoint->resolver = resolver_new(endpoint, host, port);
         if (endpoint->resolver == NULL)
             goto fail;
     }
-    if (!table_put(&worker->pool.endpoints, endpoint->key, endpoint))
+    if (!chain_table_add(&worker->pool.endpoints, &endpoint->in_pool))
         goto fail;
     endpoint->refs = 1;
     return endpoint;
 
 fail:
-    if (endpoint != NULL) {
-        resolver_free(endpoint->resolver);
-        shared_zone_unref(&worker->shared_counters->shared_zone, endpoint->live.suspicion);
-    }
-    free(copy);
+    resolver_free(endpoint->resolver);
+    shared_zone_unref(&worker->shared_counters->shared_zone, endpoint->live.suspicion);
     free(endpoint);
     return NULL;
+}
+
+enum resolver_result connection_pool_endpoint_address(struct endpoint *endpoint,
+                                                      struct resolver_waiter *waiter,
+                                                      struct address *ret_address)
+{
+    if (endpoint->resolver != NULL)
+        return resolver_get(endpoint->resolver, waiter, ret_address);
+    *ret_address = (struct address){.storage = {0}, .size = endpoint->address_size};
+    memcpy(&ret_address->storage, endpoint + 1, endpoint->address_size);
+    return RESOLVER_READY;
 }
 
 void connection_pool_endpoint_renew(struct endpoint *endpoint)
@@ -139,14 +178,10 @@ struct service_live *connection_pool_service_ref(struct worker *worker, struct s
         service->refs++;
         return service;
     }
-    service = calloc(1, sizeof *service);
-    char *copy = slice_to_string(name);
-    if (service == NULL || copy == NULL) {
-        free(copy);
-        free(service);
+    service = calloc(1, sizeof *service + name.size + 1);
+    if (service == NULL)
         return NULL;
-    }
-    service->name = slice_of(copy, name.size);
+    service->name = slice_of(memcpy(service + 1, name.data, name.size), name.size);
     service->refs = 1;
     service->latencies = shared_zone_ref(&worker->shared_counters->shared_zone, 'l',
                                          SLICE("node"), sizeof *service->latencies);
@@ -161,7 +196,6 @@ struct service_live *connection_pool_service_ref(struct worker *worker, struct s
             bulkhead_state_deinit(worker, &service->bulkhead);
         shared_zone_unref(&worker->shared_counters->shared_zone, service->latencies);
         shared_zone_unref(&worker->shared_counters->shared_zone, service->partial_hangs);
-        free(copy);
         free(service);
         return NULL;
     }
@@ -260,7 +294,9 @@ struct upstream *connection_pool_connect(struct endpoint *endpoint,
 static void endpoint_free(struct endpoint *endpoint)
 {
     list_remove(&endpoint->in_unused);
-    table_remove(&endpoint->worker->pool.endpoints, endpoint->key);
+    chain_table_remove(&endpoint->worker->pool.endpoints, &endpoint->in_pool);
+    reconnect_free(endpoint->reconnect);
+    worker_metrics_endpoint_deinit(&endpoint->counts);
     resolver_free(endpoint->resolver);
     endpoint_limit_deinit(endpoint);
     shared_zone_unref(&endpoint->worker->shared_counters->shared_zone,
@@ -268,7 +304,6 @@ static void endpoint_free(struct endpoint *endpoint)
     tls_upstream_unref(endpoint->tls);
     SSL_SESSION_free(endpoint->session);
     free((void *)(uintptr_t)endpoint->server_name.data);
-    free((void *)(uintptr_t)endpoint->key.data);
     free(endpoint);
 }
 
@@ -280,7 +315,7 @@ static void service_free(struct worker *worker, struct service_live *service)
     bulkhead_state_deinit(worker, &service->bulkhead);
     shared_zone_unref(&worker->shared_counters->shared_zone, service->latencies);
     shared_zone_unref(&worker->shared_counters->shared_zone, service->partial_hangs);
-    free((void *)(uintptr_t)service->name.data);
+    worker_metrics_service_deinit(&service->counts);
     free(service);
 }
 
@@ -342,31 +377,38 @@ void connection_pool_sweep(struct worker *worker)
     }
 }
 
+static void stop_reconnect(struct chain_link *link)
+{
+    reconnect_stop(endpoint_at(link));
+}
+
+static void stop_endpoint(struct chain_link *link)
+{
+    upstream_conn_close_idle(endpoint_at(link), UINT64_MAX);
+    resolver_cancel(endpoint_at(link)->resolver);
+}
+
 void connection_pool_close_idle(struct worker *worker)
 {
-    size_t position = 0;
-    struct table_slot *slot;
-    while ((slot = table_next(&worker->pool.endpoints, &position)) != NULL)
-        reconnect_stop(slot->value);
+    chain_table_each(&worker->pool.endpoints, stop_reconnect);
     upstream_h2_stop(worker);
-    position = 0;
-    while ((slot = table_next(&worker->pool.endpoints, &position)) != NULL) {
-        struct endpoint *endpoint = slot->value;
-        upstream_conn_close_idle(endpoint, UINT64_MAX);
-        resolver_cancel(endpoint->resolver);
-    }
+    chain_table_each(&worker->pool.endpoints, stop_endpoint);
+}
+
+static void free_endpoint_at(struct chain_link *link)
+{
+    endpoint_free(endpoint_at(link));
 }
 
 void connection_pool_deinit(struct worker *worker)
 {
     size_t position = 0;
     struct table_slot *slot;
-    while ((slot = table_next(&worker->pool.endpoints, &position)) != NULL)
-        endpoint_free(slot->value);
-    position = 0;
+
+    chain_table_each(&worker->pool.endpoints, free_endpoint_at);
     while ((slot = table_next(&worker->pool.services, &position)) != NULL)
         service_free(worker, slot->value);
-    table_deinit(&worker->pool.endpoints);
+    chain_table_deinit(&worker->pool.endpoints);
     table_deinit(&worker->pool.services);
     upstream_conn_free_all(worker);
     upstream_h2_free_all(worker);

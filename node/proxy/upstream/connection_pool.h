@@ -16,41 +16,48 @@
 #include "node/proxy/upstream/bulkhead_state.h"
 #include "node/proxy/upstream/endpoint_limit.h"
 #include "node/proxy/upstream/reconnect.h"
+#include "node/proxy/upstream/resolve.h"
 #include "node/proxy/worker/worker_internal.h"
 
 struct client_info;
-struct resolver;
 struct upstream;
 struct worker_config_service;
 
+/* A worker may have tens of thousands, so what only failures need is allocated on demand.
+ * The socket address and the key follow the struct. */
 struct endpoint {
-    struct slice key; /* owned */
+    struct slice key;
+    struct chain_link in_pool;
     struct worker *worker;
-    unsigned refs;             /* by entries of the service cache */
-    struct endpoint_live live; /* shares its `suspicion` */
-    struct reconnect reconnect;
+    struct endpoint_live live;   /* shares its `suspicion` */
+    struct reconnect *reconnect; /* owned; NULL: it was never needed */
     struct endpoint_counts counts;
-    struct address address;    /* an IP address or a UNIX socket */
-    struct resolver *resolver; /* owned; NULL without a name */
-    struct slice server_name;  /* owned; sent and verified by TLS */
+    struct resolver *resolver; /* owned; NULL for an IP address or a UNIX socket */
+    unsigned refs;             /* by entries of the service cache */
     uint32_t generation;       /* connections of an earlier one are not reused */
-    uint32_t connect_timeout_ms;
+
     struct tls_upstream *tls; /* shared, of the newest config; NULL: plain */
+    struct slice server_name; /* owned; sent and verified by TLS */
     uint64_t tls_key;         /* of `tls` and `server_name`; 0: plain */
     SSL_SESSION *session;     /* shared; to be resumed by the next connection, or NULL */
-    uint8_t protocol;         /* enum service_protocol, of the newest config */
-    struct list_link idle;    /* struct upstream_conn, last used first */
-    struct list_link pinned;  /* the same, of those pinned to a client (pin.h) */
-    struct list_link h2;      /* struct upstream_h2 that accept new streams */
+
+    struct list_link idle;   /* struct upstream_conn, last used first */
+    struct list_link pinned; /* the same, of those pinned to a client (pin.h) */
+    struct list_link h2;     /* struct upstream_h2 that accept new streams */
     unsigned idle_count, open_count;
     unsigned pinned_count;      /* of the idle ones */
     unsigned placed_count;      /* of the open ones, those that endpoint_limit.h counts */
     struct endpoint_node *node; /* shared; NULL: it has had no limit yet */
     bool is_common;             /* connections are counted there too */
-    /* From the newest config; 0: none. */
-    uint32_t idle_ms, request_limit, connection_limit, h2_stream_window;
-    uint8_t proxy_protocol_version; /* enum proxy_protocol_header_versions: the PROXY header
-                                       to send */
+    uint8_t address_size;       /* 0 with a `resolver` */
+
+    /* From the newest config. */
+    uint8_t protocol;               /* enum service_protocol */
+    uint8_t proxy_protocol_version; /* to send: enum proxy_protocol_header_versions; or 0 */
+    bool has_siblings; /* the Service has another endpoint to divert requests to */
+    uint32_t connect_timeout_ms, drain_ms;
+    uint32_t idle_ms, request_limit, connection_limit, h2_stream_window; /* 0: none */
+
     struct list_link in_idle, in_unused;
     uint64_t unused_since_ms;
     /* See endpoint_drain.h. */
@@ -60,15 +67,14 @@ struct endpoint {
     uint64_t configured_by; /* the generation of the config that its settings are from */
     uint64_t retire_ms;     /* when the drain time after its removal ends; 0: not begun */
     struct list_link in_due;
-    uint32_t drain_ms;
 };
 
 /* A service's live state. */
 struct service_live {
-    struct slice name; /* owned */
+    struct slice name; /* follows the struct */
     unsigned refs;
-    struct retry_budget_state budget;
     uint32_t hedge_budget; /* see hedge_budget.h */
+    struct retry_budget_state budget;
     struct bulkhead_state bulkhead;
     struct spill spill;
     struct latency_table *latencies;          /* shares the one of the node */
@@ -79,11 +85,17 @@ struct service_live {
     uint64_t unused_since_ms;
 };
 
+void connection_pool_init(struct worker *worker);
+
 /* Whether an endpoint's host is a name, and not an IP address or a UNIX socket. */
 bool connection_pool_needs_lookup(struct slice host);
 /* NULL: out of memory. Adds a reference. */
 struct endpoint *connection_pool_endpoint_ref(struct worker *worker, struct slice key,
                                               struct slice host, uint16_t port);
+/* As resolver_get(), but also for an endpoint without a name. */
+enum resolver_result connection_pool_endpoint_address(struct endpoint *endpoint,
+                                                      struct resolver_waiter *waiter,
+                                                      struct address *ret_address);
 /* Sets TLS for new connections. Connections and sessions with other settings or for another
  * name are not reused. Returns false when out of memory. */
 bool connection_pool_endpoint_secure(struct endpoint *endpoint, struct tls_upstream *tls,

@@ -4,13 +4,23 @@
 
 #include "base/log.h"
 #include "node/proxy/upstream/connection_pool.h"
-#include "node/proxy/upstream/resolve.h"
 #include "node/proxy/upstream/upstream.h"
+
+#include <stdlib.h>
 
 #define INTERVAL_MS      250u
 #define SLOW_INTERVAL_MS 1000u /* for an endpoint that has been down for SLOW_AFTER_MS */
 #define SLOW_AFTER_MS    60000u
 #define WAIT_MAX_MS      10000u
+
+struct reconnect {
+    struct endpoint *endpoint;
+    struct deadline deadline;
+    struct upstream *upstream; /* owned while it connects; NULL: none */
+    bool is_active;
+    uint64_t active_ms;  /* since when it is active */
+    uint64_t started_ms; /* of the last connect */
+};
 
 static uint32_t wait_ms(const struct endpoint *endpoint)
 {
@@ -36,7 +46,7 @@ static void finish(struct reconnect *reconnect)
 
 static void schedule(struct endpoint *endpoint)
 {
-    struct reconnect *reconnect = &endpoint->reconnect;
+    struct reconnect *reconnect = endpoint->reconnect;
     const uint64_t now_ms = worker_now_ms(endpoint->worker);
 
     if (!reconnect->is_active)
@@ -63,14 +73,14 @@ static bool suspect(struct endpoint *endpoint)
 
 static void fail(struct endpoint *endpoint)
 {
-    close_upstream(&endpoint->reconnect);
+    close_upstream(endpoint->reconnect);
     suspect(endpoint);
     schedule(endpoint);
 }
 
 static void succeed(struct endpoint *endpoint)
 {
-    finish(&endpoint->reconnect);
+    finish(endpoint->reconnect);
     reconnect_note_success(endpoint);
 }
 
@@ -78,7 +88,7 @@ static void on_connected(struct upstream *upstream, bool is_connected)
 {
     struct endpoint *endpoint = upstream->user;
 
-    endpoint->reconnect.upstream = upstream;
+    endpoint->reconnect->upstream = upstream;
     if (is_connected)
         succeed(endpoint);
     else
@@ -97,16 +107,15 @@ static const struct upstream_events events = {.connected = on_connected, .ended 
 static void connect_once(struct endpoint *endpoint)
 {
     static const struct connection_request request = {.is_copy = true};
-    struct reconnect *reconnect = &endpoint->reconnect;
+    struct reconnect *reconnect = endpoint->reconnect;
     struct worker *worker = endpoint->worker;
-    struct address address = endpoint->address;
+    struct address address;
     const uint64_t denied_total = worker->io.denied_total;
 
     reconnect->started_ms = worker_now_ms(worker);
     schedule(endpoint);
     const enum resolver_result resolved =
-        endpoint->resolver == NULL ? RESOLVER_READY
-                                   : resolver_get(endpoint->resolver, NULL, &address);
+        connection_pool_endpoint_address(endpoint, NULL, &address);
     if (resolved == RESOLVER_WAITS || !endpoint_limit_is_free(endpoint))
         return;
     struct upstream *upstream = resolved == RESOLVER_READY
@@ -128,39 +137,56 @@ static void connect_once(struct endpoint *endpoint)
 
 static void on_due(struct deadline *deadline, uint64_t now_ms)
 {
-    struct endpoint *endpoint = container_of(deadline, struct endpoint, reconnect.deadline);
+    struct endpoint *endpoint =
+        container_of(deadline, struct reconnect, deadline)->endpoint;
 
     if (!suspicion_is_refusing(endpoint->live.suspicion, now_ms))
-        finish(&endpoint->reconnect);
-    else if (!endpoint->reconnect.is_enabled || endpoint->owner == NULL)
+        finish(endpoint->reconnect);
+    else if (!endpoint->has_siblings || endpoint->owner == NULL)
         reconnect_stop(endpoint);
-    else if (endpoint->reconnect.upstream != NULL)
+    else if (endpoint->reconnect->upstream != NULL)
         fail(endpoint);
     else
         connect_once(endpoint);
 }
 
-static bool may_connect(const struct endpoint *endpoint)
+/* Returns whether background connects may begin, and then allocates their state. */
+static bool prepare(struct endpoint *endpoint)
 {
-    return endpoint->reconnect.is_enabled && !endpoint->worker->is_stopping;
+    if (!endpoint->has_siblings || endpoint->worker->is_stopping)
+        return false;
+    if (endpoint->reconnect != NULL)
+        return true;
+    struct reconnect *reconnect = calloc(1, sizeof *reconnect);
+    if (reconnect == NULL)
+        return false;
+    reconnect->endpoint = endpoint;
+    deadline_init(&reconnect->deadline, &endpoint->worker->loop, on_due);
+    endpoint->reconnect = reconnect;
+    return true;
 }
 
-void reconnect_init(struct endpoint *endpoint)
+void reconnect_free(struct reconnect *reconnect)
 {
-    deadline_init(&endpoint->reconnect.deadline, &endpoint->worker->loop, on_due);
+    free(reconnect);
+}
+
+bool reconnect_is_active(const struct endpoint *endpoint)
+{
+    return endpoint->reconnect != NULL && endpoint->reconnect->is_active;
 }
 
 void reconnect_stop(struct endpoint *endpoint)
 {
-    if (!endpoint->reconnect.is_active)
+    if (!reconnect_is_active(endpoint))
         return;
-    finish(&endpoint->reconnect);
+    finish(endpoint->reconnect);
     suspicion_connected(endpoint->live.suspicion);
 }
 
 void reconnect_note_failure(struct endpoint *endpoint)
 {
-    if (may_connect(endpoint) && suspect(endpoint) && !endpoint->reconnect.is_active)
+    if (prepare(endpoint) && suspect(endpoint) && !endpoint->reconnect->is_active)
         schedule(endpoint);
 }
 
@@ -174,9 +200,7 @@ void reconnect_note_success(struct endpoint *endpoint)
 
 void reconnect_check(struct endpoint *endpoint)
 {
-    const struct reconnect *reconnect = &endpoint->reconnect;
-
-    if (may_connect(endpoint) && !reconnect->is_active &&
-        worker_now_ms(endpoint->worker) >= reconnect->started_ms + INTERVAL_MS)
+    if (prepare(endpoint) && !endpoint->reconnect->is_active &&
+        worker_now_ms(endpoint->worker) >= endpoint->reconnect->started_ms + INTERVAL_MS)
         connect_once(endpoint);
 }

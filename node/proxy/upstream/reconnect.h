@@ -4,22 +4,15 @@
 #ifndef GW_NODE_PROXY_UPSTREAM_RECONNECT_H
 #define GW_NODE_PROXY_UPSTREAM_RECONNECT_H
 
-#include "node/proxy/io/deadline.h"
+#include <stdbool.h>
 
 struct endpoint;
-struct upstream;
+struct reconnect; /* owned by its endpoint, and allocated when it is first needed */
 
-/* Part of struct endpoint. */
-struct reconnect {
-    struct deadline deadline;
-    struct upstream *upstream; /* owned while it connects; NULL: none */
-    bool is_active;
-    bool is_enabled;     /* the Service has another endpoint to divert to */
-    uint64_t active_ms;  /* since when it is active */
-    uint64_t started_ms; /* of the last connect */
-};
-
-void reconnect_init(struct endpoint *endpoint);
+/* It must have been stopped. Accepts NULL. */
+void reconnect_free(struct reconnect *reconnect);
+/* Whether this worker connects to the endpoint in the background. */
+bool reconnect_is_active(const struct endpoint *endpoint);
 /* Stops the background connects, and ends the suspicion that they maintained. */
 void reconnect_stop(struct endpoint *endpoint);
 

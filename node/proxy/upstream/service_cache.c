@@ -24,7 +24,7 @@ static bool configure(struct endpoint *endpoint, const struct target_service *ta
     endpoint->connect_timeout_ms = target->connect_timeout_ms;
     connection_pool_set_protocol(endpoint, target->protocol,
                                  target->proxy_protocol_version);
-    endpoint->reconnect.is_enabled = target->balance_set.member_count > 1;
+    endpoint->has_siblings = target->balance_set.member_count > 1;
     endpoint->idle_ms = target->idle_ms;
     endpoint->drain_ms = target->drain_ms;
     endpoint->h2_stream_window = target->h2_stream_window;
@@ -320,7 +320,7 @@ static bool is_in_use(const struct worker_config_service *entry, uint64_t now_us
         const struct endpoint *endpoint = entry->endpoints[i];
         /* A resolver keeps the addresses that outlast an outage of the DNS server. */
         if (endpoint->open_count > 0 || endpoint->resolver != NULL ||
-            endpoint->reconnect.is_active ||
+            reconnect_is_active(endpoint) ||
             endpoint_live_share(&endpoint->live, now_us, entry->target->slow_for_ms, 0) <
                 ENDPOINT_SHARE_ALL)
             return true;

@@ -9,6 +9,7 @@
 #include "net/socket/loop.h"
 #include "node/balance/retry_throttle.h"
 #include "node/policy/ban_set.h"
+#include "node/policy/limits/chain_table.h"
 #include "node/policy/limits/shared_counters.h"
 #include "node/proxy/io/backpressure.h"
 #include "node/proxy/io/buffer_pool.h"
@@ -64,7 +65,7 @@ struct worker_service_cache {
 
 /* See upstream/connection_pool.h. */
 struct worker_pool_state {
-    struct table endpoints;           /* key -> struct endpoint */
+    struct chain_table endpoints;     /* key -> struct endpoint */
     struct table services;            /* name -> struct service_live */
     struct list_link with_idle;       /* endpoints that hold idle connections */
     struct list_link unused;          /* endpoints without a reference */

@@ -18,6 +18,12 @@ struct worker_metrics_code {
     struct metric_cell *cell;
 };
 
+/* Cells by an enum, for events that most routes and upstreams never have. The array is
+ * allocated by the first of them. */
+struct rare_cells {
+    struct metric_cell **cells; /* owned; NULL: none yet */
+};
+
 /* The metrics of one route. */
 struct route_counts {
     /* The cells that the last request used, kept together for the cache. */
@@ -25,11 +31,11 @@ struct route_counts {
     struct metric_histogram *last_duration;
     struct metric_cell *request_bytes, *response_bytes;
 
-    struct slice route; /* owned */
+    struct slice route; /* follows the struct */
     struct worker_metrics_code *codes;
     unsigned code_count, code_capacity;
-    struct metric_cell *reasons[REASON_COUNT];
-    struct metric_cell *raw[REASON_COUNT]; /* of connections that are not HTTP */
+    struct rare_cells reasons;             /* by enum reason */
+    struct rare_cells raw;                 /* the same, of connections that are not HTTP */
     struct metric_histogram *durations[6]; /* by class of status */
     struct metric_cell *tunnels_active;
 };
@@ -51,7 +57,8 @@ struct slice outcome_name(enum outcome outcome);
 
 /* The metrics of one endpoint. */
 struct endpoint_counts {
-    struct metric_cell *outcomes[OUTCOME_COUNT];
+    struct metric_cell *successes;
+    struct rare_cells failures; /* by enum outcome */
 };
 
 enum hedge_result { HEDGE_SENT, HEDGE_WON, HEDGE_OVER_BUDGET, HEDGE_RESULT_COUNT };
@@ -66,8 +73,8 @@ enum retry_result {
 /* The metrics of one service. */
 struct service_counts {
     struct metric_histogram *duration;
-    struct metric_cell *retries[RETRY_RESULT_COUNT];
-    struct metric_cell *hedges[HEDGE_RESULT_COUNT];
+    struct rare_cells retries; /* by enum retry_result */
+    struct rare_cells hedges;  /* by enum hedge_result */
     struct metric_cell *mirrors_dropped, *drain_cuts;
     struct metric_cell *concurrency;
 };
@@ -129,6 +136,9 @@ struct worker_metrics {
 /* False: out of memory. */
 bool worker_metrics_init(struct worker_metrics *counts, struct metrics *metrics, int shard);
 void worker_metrics_deinit(struct worker_metrics *counts);
+/* Both structs start as zeros. Their series stay in the registry. */
+void worker_metrics_endpoint_deinit(struct endpoint_counts *endpoint);
+void worker_metrics_service_deinit(struct service_counts *service);
 
 /* Never NULL. */
 struct route_counts *worker_metrics_route(struct worker_metrics *counts,
