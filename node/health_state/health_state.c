@@ -38,13 +38,15 @@ void health_state_free(struct health_state *health_state)
         return;
     for (unsigned i = 0; i < health_state->chunk_count; i++) {
         for (unsigned k = 0; k < CHUNK_SLOTS; k++) {
-            free(health_state->chunks[i][k].key);
-            free(atomic_load(&health_state->chunks[i][k].detail));
+            struct health_slot *slot = &health_state->chunks[i][k];
+            key_pool_free(&health_state->keys, slot->key, slot->key_size);
+            free(atomic_load(&slot->detail));
         }
         free(health_state->chunks[i]);
     }
     for (unsigned i = 0; i < health_state->region_count; i++)
         free((void *)(uintptr_t)health_state->regions[i].data);
+    key_pool_deinit(&health_state->keys);
     outcomes_free(health_state);
     health_wakeup_close(health_state);
     free(health_state->buckets);
@@ -140,7 +142,7 @@ static void slot_unref(struct health_state *health_state, struct health_slot *sl
     count_restricted(slot, HEALTH_STATE_ALL);
     *link_to(health_state, slot_key(slot)) = slot->next;
     health_state->slot_count--;
-    free(slot->key);
+    key_pool_free(&health_state->keys, slot->key, slot->key_size);
     slot->key = NULL;
     slot->key_size = 0;
     slot->next = health_state->free;
@@ -160,10 +162,10 @@ static struct health_slot *slot_make(struct health_state *health_state, struct s
     if (end != SIZE_MAX &&
         (service = slot_ref(health_state, slice_sub(key, 0, end))) == NULL)
         return NULL;
-    char *copy = key.size <= UINT16_MAX ? slice_to_string(key) : NULL;
+    char *copy = key.size <= UINT16_MAX ? key_pool_copy(&health_state->keys, key) : NULL;
     if (copy == NULL || !make_room(health_state)) {
         slot_unref(health_state, service);
-        free(copy);
+        key_pool_free(&health_state->keys, copy, key.size);
         return NULL;
     }
     struct health_slot *slot = slot_at(health_state, health_state->free - 1);

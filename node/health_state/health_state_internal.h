@@ -4,6 +4,7 @@
 #define GW_NODE_HEALTH_STATE_HEALTH_STATE_INTERNAL_H
 
 #include "node/health_state/health_state.h"
+#include "node/health_state/key_pool.h"
 
 #include <pthread.h>
 #include <stdatomic.h>
@@ -60,7 +61,7 @@ struct health_slot {
     bool is_route;
     uint16_t key_size;
     uint32_t index, life;        /* life: changes when the slot is reused */
-    char *key;                   /* owned */
+    char *key;                   /* owned; from the health state's `keys` */
     struct health_slot *service; /* of an endpoint or route; holds a reference; else NULL */
     _Atomic(struct slot_detail *) detail; /* owned; NULL: all zero */
     /* Under the lock. */
@@ -74,6 +75,7 @@ struct health_state {
     uint32_t *buckets;     /* owned; slots by the hash of their key, linked by `next` */
     uint32_t bucket_count; /* a power of two, or 0 */
     uint32_t slot_count;
+    struct key_pool keys;
     struct health_slot *chunks[CHUNKS_MAX];
     unsigned chunk_count;
     uint32_t free;                              /* like `next` */
