@@ -28,7 +28,8 @@ struct zone_waiter {
 void shared_zone_init(struct shared_zone *shared_zone);
 void shared_zone_deinit(struct shared_zone *shared_zone);
 /* Returns the memory for a name, zeroed at first, and adds a reference. `size` must be the
- * same for all names of a kind. NULL: out of memory. */
+ * same in all calls for a kind and name, so a kind whose names come from the configuration
+ * must have no other use. NULL: out of memory. */
 void *shared_zone_ref(struct shared_zone *shared_zone, char kind, struct slice name,
                       size_t size);
 /* Accepts NULL. */

@@ -183,10 +183,10 @@ struct service_live *connection_pool_service_ref(struct worker *worker, struct s
         return NULL;
     service->name = slice_of(memcpy(service + 1, name.data, name.size), name.size);
     service->refs = 1;
-    service->latencies = shared_zone_ref(&worker->shared_counters->shared_zone, 'l',
-                                         SLICE("node"), sizeof *service->latencies);
+    service->latencies = shared_zone_ref(&worker->shared_counters->shared_zone, 'n',
+                                         SLICE("latencies"), sizeof *service->latencies);
     service->partial_hangs =
-        shared_zone_ref(&worker->shared_counters->shared_zone, 'l', SLICE("partial hangs"),
+        shared_zone_ref(&worker->shared_counters->shared_zone, 'n', SLICE("partial hangs"),
                         sizeof *service->partial_hangs);
     const bool has_bulkhead =
         service->latencies != NULL && service->partial_hangs != NULL &&

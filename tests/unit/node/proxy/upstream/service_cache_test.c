@@ -1,6 +1,7 @@
 /* A worker's state of Services: created on first use, and dropped above a bound. */
 #include "tests/unit/node/proxy/fixture.h"
 
+#include "node/proxy/upstream/connection_pool.h"
 #include "node/proxy/upstream/service_cache.h"
 
 #define EVICTIONS      "gw_service_cache_evictions_total"
@@ -177,6 +178,23 @@ static void a_request_of_an_older_revision_uses_that_version_of_a_service(void *
     visitor_close(&visitor);
 }
 
+/* Takes the Listener's entry of the shared zone, with room for what would overwrite it. */
+static void latencies_do_not_overwrite_the_counter_of_a_listener_named_node(void **state)
+{
+    static const char zeros[sizeof(struct latency_table)];
+
+    (void)state;
+    begin_yaml();
+    add_service("main", "drain: 0s", &one, &two, 0);
+    gateway_start(&gateway, end_yaml());
+    struct shared_zone *shared_zone = &gateway.worker->shared_counters->shared_zone;
+    void *counter = shared_zone_ref(shared_zone, 'l', SLICE("node"), sizeof zeros);
+    for (unsigned i = 0; i < 20; i++)
+        assert_int_equal(status_of("main", "/head"), 200);
+    assert_true(memcmp(counter, zeros, sizeof zeros) == 0);
+    shared_zone_unref(shared_zone, counter);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -186,6 +204,7 @@ int main(void)
         TEST(an_endpoint_added_before_the_first_request_starts_slowly),
         TEST(a_service_keeps_its_connections_when_another_takes_its_number),
         TEST(a_request_of_an_older_revision_uses_that_version_of_a_service),
+        TEST(latencies_do_not_overwrite_the_counter_of_a_listener_named_node),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
