@@ -7,9 +7,9 @@
  * not merged, so many deletions leave partly empty nodes. That costs only memory. */
 #include "model/catalog/cow_set.h"
 
+#include "base/cow/cow_item.h"
 #include "model/catalog/resource.h"
 
-#include <stdatomic.h>
 #include <stdlib.h>
 
 #define NODE_ITEMS 32
@@ -58,15 +58,9 @@ static struct cow_set_node *node_new(unsigned height)
     return node;
 }
 
-static void node_ref(struct cow_set_node *node)
-{
-    atomic_fetch_add_explicit(&node->references, 1, memory_order_relaxed);
-}
-
 static void node_unref(struct cow_set_node *node)
 {
-    if (node == NULL ||
-        atomic_fetch_sub_explicit(&node->references, 1, memory_order_acq_rel) != 1)
+    if (node == NULL || !cow_release(&node->references))
         return;
     for (unsigned i = 0; i < node->count; i++)
         if (node->height == 0)
@@ -82,7 +76,7 @@ static struct cow_set_node *own(struct cow_set_node **place)
 {
     struct cow_set_node *old = *place;
 
-    if (atomic_load_explicit(&old->references, memory_order_acquire) == 1)
+    if (!cow_is_shared(&old->references))
         return old;
     struct cow_set_node *node = node_new(old->height);
     if (node == NULL)
@@ -93,7 +87,7 @@ static struct cow_set_node *own(struct cow_set_node **place)
         if (old->height == 0)
             resource_ref(old->items[i].resource);
         else
-            node_ref(old->items[i].child);
+            cow_retain(&old->items[i].child->references);
     *place = node;
     node_unref(old);
     return node;
@@ -113,7 +107,7 @@ void cow_set_deinit(struct cow_set *cow_set)
 void cow_set_share(const struct cow_set *cow_set, struct cow_set *ret_copy)
 {
     if (cow_set->body != NULL)
-        node_ref(cow_set->body);
+        cow_retain(&cow_set->body->references);
     *ret_copy = *cow_set;
 }
 
