@@ -3,8 +3,9 @@
  * each child that it compares.
  *
  * Leaves are filled almost completely when items arrive in order, as they do from the
- * store. Otherwise a full node is split in two. An empty node is freed, but neighbours are
- * not merged, so many deletions leave partly empty nodes. That costs only memory. */
+ * store. Otherwise a full node is split in two, so a leaf has space only for the items that
+ * it holds, rounded up to LEAF_STEP. An empty node is freed, but neighbours are not merged,
+ * so many deletions leave partly empty nodes. That costs only memory. */
 #include "model/catalog/cow_set.h"
 
 #include "base/cow/cow_item.h"
@@ -13,6 +14,7 @@
 #include <stdlib.h>
 
 #define NODE_ITEMS 32
+#define LEAF_STEP  4 /* a leaf grows by this many items */
 
 struct item {
     uint64_t order; /* unused in an inner node */
@@ -24,9 +26,10 @@ struct item {
 
 struct cow_set_node {
     atomic_uint references;
-    uint16_t count;  /* at least 1 */
-    uint16_t height; /* 0: a leaf */
-    struct item items[NODE_ITEMS];
+    uint16_t count;   /* at least 1 */
+    uint8_t capacity; /* NODE_ITEMS in an inner node */
+    uint8_t height;   /* 0: a leaf */
+    struct item items[];
 };
 
 struct key {
@@ -46,15 +49,19 @@ uint64_t cow_set_name_order(struct slice name)
 
 /* ---- references ---- */
 
-static struct cow_set_node *node_new(unsigned height)
+/* Returns an empty node with space for at least `count` items. */
+static struct cow_set_node *node_new(unsigned height, unsigned count)
 {
-    struct cow_set_node *node = malloc(sizeof *node);
+    const unsigned capacity =
+        height > 0 ? NODE_ITEMS : (count + LEAF_STEP - 1) / LEAF_STEP * LEAF_STEP;
+    struct cow_set_node *node = malloc(sizeof *node + capacity * sizeof node->items[0]);
 
     if (node == NULL)
         return NULL;
     atomic_init(&node->references, 1);
     node->count = 0;
-    node->height = (uint16_t)height;
+    node->capacity = (uint8_t)capacity;
+    node->height = (uint8_t)height;
     return node;
 }
 
@@ -78,7 +85,7 @@ static struct cow_set_node *own(struct cow_set_node **place)
 
     if (!cow_is_shared(&old->references))
         return old;
-    struct cow_set_node *node = node_new(old->height);
+    struct cow_set_node *node = node_new(old->height, old->capacity);
     if (node == NULL)
         return NULL;
     node->count = old->count;
@@ -213,6 +220,26 @@ static bool own_path(struct cow_set *cow_set, const struct cow_set_cursor *curso
     }
 }
 
+/* Moves the leaf of the unshared `path` to a node for `count` items. False: out of memory.
+ */
+static bool resize_leaf(struct cow_set *cow_set, const struct cow_set_cursor *cursor,
+                        struct cow_set_node *path[COW_SET_LEVELS], unsigned count)
+{
+    struct cow_set_node *old = path[0], *leaf = node_new(0, count);
+
+    if (leaf == NULL)
+        return false;
+    leaf->count = old->count;
+    memcpy(leaf->items, old->items, old->count * sizeof old->items[0]);
+    if (cow_set->body == old)
+        cow_set->body = leaf;
+    else
+        path[1]->items[cursor->at[1]].child = leaf;
+    path[0] = leaf;
+    free(old);
+    return true;
+}
+
 /* Splits the highest of the full nodes that end the unshared `path`. Its parent has space.
  */
 static bool split(struct cow_set *cow_set, const struct cow_set_cursor *cursor,
@@ -225,8 +252,11 @@ static bool split(struct cow_set *cow_set, const struct cow_set_cursor *cursor,
         height++;
     if (height + 1 == COW_SET_LEVELS)
         return false;
-    struct cow_set_node *left = path[height], *right = node_new(height);
-    struct cow_set_node *parent = height == top ? node_new(height + 1) : path[height + 1];
+    const bool is_append = height == 0 && cursor->at[0] == NODE_ITEMS;
+    const unsigned moved = is_append ? 1 : NODE_ITEMS / 2;
+    struct cow_set_node *left = path[height], *right = node_new(height, moved);
+    struct cow_set_node *parent =
+        height == top ? node_new(height + 1, 2) : path[height + 1];
     if (right == NULL || parent == NULL) {
         free(right);
         if (height == top)
@@ -237,12 +267,12 @@ static bool split(struct cow_set *cow_set, const struct cow_set_cursor *cursor,
         insert_item(parent, 0, (struct item){.child = left});
         cow_set->body = parent;
     }
-    const bool is_append = height == 0 && cursor->at[0] == NODE_ITEMS;
-    right->count = is_append ? 1 : NODE_ITEMS / 2;
+    right->count = (uint16_t)moved;
     left->count = (uint16_t)(NODE_ITEMS - right->count);
     memcpy(right->items, &left->items[left->count], right->count * sizeof right->items[0]);
     insert_item(parent, cursor->at[height + 1] + 1u, (struct item){.child = right});
-    return true;
+    path[height + 1] = parent;
+    return height > 0 || is_append || resize_leaf(cow_set, cursor, path, left->count);
 }
 
 bool cow_set_put(struct cow_set *cow_set, uint64_t order, const struct resource *resource)
@@ -250,7 +280,7 @@ bool cow_set_put(struct cow_set *cow_set, uint64_t order, const struct resource 
     const struct key key = {order, resource->kind, resource->name};
     struct cow_set_node *path[COW_SET_LEVELS];
 
-    if (cow_set->body == NULL && (cow_set->body = node_new(0)) == NULL)
+    if (cow_set->body == NULL && (cow_set->body = node_new(0, 1)) == NULL)
         return false;
     for (;;) {
         const struct cow_set_cursor cursor = find(cow_set, &key);
@@ -264,6 +294,9 @@ bool cow_set_put(struct cow_set *cow_set, uint64_t order, const struct resource 
             return true;
         }
         if (path[0]->count < NODE_ITEMS) {
+            if (path[0]->count == path[0]->capacity &&
+                !resize_leaf(cow_set, &cursor, path, path[0]->count + 1u))
+                return false;
             insert_item(path[0], cursor.at[0],
                         (struct item){.order = order, .resource = resource_ref(resource)});
             cow_set->count++;
