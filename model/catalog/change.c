@@ -277,8 +277,9 @@ static bool keep_keys(struct resource *resource, const struct resource *old)
     if (resource->kind != KIND_CONSUMER || old == NULL ||
         consumer_says_keys(resource->consumer))
         return true;
+    struct arena *arena = resource_arena(resource);
     const struct consumer_spec *kept =
-        consumer_keep_keys(&resource->arena, resource->consumer, old->consumer);
+        arena == NULL ? NULL : consumer_keep_keys(arena, resource->consumer, old->consumer);
     if (kept != NULL)
         resource->consumer = kept;
     return kept != NULL;

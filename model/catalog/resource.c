@@ -77,6 +77,20 @@ const struct schema *resource_metadata_schema(void)
 
 /* --- lifetime --- */
 
+struct arena *resource_arena(struct resource *resource)
+{
+    if (resource->arena == NULL && (resource->arena = malloc(sizeof(struct arena))) != NULL)
+        arena_init(resource->arena, kind_schema(resource->kind)->size + 1024, ARENA_LIMIT);
+    return resource->arena;
+}
+
+struct slice resource_copy_text(struct resource *resource, struct slice text)
+{
+    struct arena *arena = resource_arena(resource);
+
+    return arena == NULL ? (struct slice){NULL, 0} : arena_copy(arena, text);
+}
+
 static struct resource *resource_new(enum kind kind)
 {
     struct resource *resource = calloc(1, sizeof *resource);
@@ -84,8 +98,10 @@ static struct resource *resource_new(enum kind kind)
         return NULL;
     resource->kind = kind;
     resource->references = 1;
-    arena_init(&resource->arena, kind_schema(kind)->size + 1024, ARENA_LIMIT);
-    return resource;
+    if (resource_arena(resource) != NULL)
+        return resource;
+    free(resource);
+    return NULL;
 }
 
 struct resource *resource_ref(const struct resource *resource)
@@ -101,14 +117,15 @@ void resource_unref(const struct resource *resource)
     struct resource *mine = (struct resource *)(uintptr_t)resource;
     if (mine == NULL || __atomic_sub_fetch(&mine->references, 1, __ATOMIC_ACQ_REL) != 0)
         return;
-    arena_deinit(&mine->arena);
+    arena_deinit(mine->arena);
+    free(mine->arena);
     free(mine);
 }
 
 static bool set_name(struct resource *resource, struct slice name)
 {
-    resource->key = arena_printf(&resource->arena, "%s/%.*s", kind_key(resource->kind),
-                                 SLICE_ARG(name));
+    resource->key =
+        arena_printf(resource->arena, "%s/%.*s", kind_key(resource->kind), SLICE_ARG(name));
     if (resource->key.data == NULL)
         return false;
     resource->name = slice_from(resource->key, strlen(kind_key(resource->kind)) + 1);
@@ -227,7 +244,7 @@ struct resource *resource_decode_broken(const struct value *root, struct slice f
         return NULL;
     const struct schema *schema = kind_schema(kind);
     struct resource *resource = resource_new(kind);
-    void *spec = resource == NULL ? NULL : arena_alloc(&resource->arena, schema->size);
+    void *spec = resource == NULL ? NULL : arena_alloc(resource->arena, schema->size);
     if (spec == NULL) {
         root_error(root, false, file, item, diagnostics, "no_memory", NULL, "",
                    "out of memory");
@@ -241,7 +258,7 @@ struct resource *resource_decode_broken(const struct value *root, struct slice f
     if (name.size == 0)
         snprintf(object, sizeof object, "%s", kind_name(kind));
     struct decode decode = {
-        .arena = &resource->arena,
+        .arena = resource->arena,
         .diagnostics = diagnostics,
         .file = file,
         .object = slice_from_string(object),
@@ -286,7 +303,7 @@ void resource_stamp(struct resource *resource, const struct resource *old, uint6
     resource->create_revision = old != NULL ? old->create_revision : 0;
     resource->mod_revision = old != NULL ? old->mod_revision : 0;
     resource->updated_ms = now_ms;
-    resource->updated_by = arena_copy(&resource->arena, by);
+    resource->updated_by = resource_copy_text(resource, by);
 }
 
 static bool pairs_equal(const struct pair *a, size_t a_count, const struct pair *b,
@@ -386,9 +403,9 @@ static bool unpack(struct resource *resource, void *spec, struct slice value,
         !unpack_read_u64(&reader, &resource->created_ms) ||
         !unpack_read_u64(&reader, &resource->updated_ms) ||
         !unpack_read_string(&reader, &by) ||
-        !unpack_pairs(&resource->arena, &reader, &resource->labels.items,
+        !unpack_pairs(resource->arena, &reader, &resource->labels.items,
                       &resource->labels.count) ||
-        !unpack_pairs(&resource->arena, &reader, &resource->annotations.items,
+        !unpack_pairs(resource->arena, &reader, &resource->annotations.items,
                       &resource->annotations.count) ||
         !unpack_skip(&reader, &bytes)) {
         error_set(err, GW_DAMAGED, "malformed record");
@@ -401,8 +418,8 @@ static bool unpack(struct resource *resource, void *spec, struct slice value,
         error_set(err, GW_DAMAGED, "malformed end of record");
         return false;
     }
-    resource->updated_by = arena_copy(&resource->arena, by);
-    return schema_unpack(&resource->arena, kind_schema(resource->kind), bytes, spec, NULL,
+    resource->updated_by = arena_copy(resource->arena, by);
+    return schema_unpack(resource->arena, kind_schema(resource->kind), bytes, spec, NULL,
                          err) == GW_OK;
 }
 
@@ -420,7 +437,7 @@ static void copy_members(struct schema_copy *copy, struct resource *resource)
         schema_copy_pairs(copy, resource->annotations.items, resource->annotations.count);
 }
 
-/* Returns a copy in one allocation, with an empty arena. NULL: out of memory. */
+/* Returns a copy in one allocation, without an arena. NULL: out of memory. */
 static struct resource *copy_compactly(struct resource *scratch)
 {
     struct schema_copy copy = {0};
@@ -430,7 +447,7 @@ static struct resource *copy_compactly(struct resource *scratch)
     if (resource == NULL)
         return NULL;
     *resource = *scratch;
-    arena_init(&resource->arena, 0, ARENA_LIMIT);
+    resource->arena = NULL;
     schema_copy_begin(&copy, resource + 1);
     copy_members(&copy, resource);
     return resource;
@@ -440,8 +457,11 @@ struct resource *resource_unpack(struct slice key, struct slice value,
                                  uint64_t create_revision, uint64_t mod_revision,
                                  struct error *err)
 {
-    struct resource scratch = {
-        .create_revision = create_revision, .mod_revision = mod_revision, .references = 1};
+    struct arena arena;
+    struct resource scratch = {.create_revision = create_revision,
+                               .mod_revision = mod_revision,
+                               .references = 1,
+                               .arena = &arena};
     struct resource *resource = NULL;
     struct slice name;
 
@@ -451,14 +471,14 @@ struct resource *resource_unpack(struct slice key, struct slice value,
     }
     scratch.key = key;
     scratch.name = name;
-    arena_init(&scratch.arena, 0, ARENA_LIMIT);
-    void *spec = arena_alloc(&scratch.arena, kind_schema(scratch.kind)->size);
+    arena_init(&arena, 0, ARENA_LIMIT);
+    void *spec = arena_alloc(&arena, kind_schema(scratch.kind)->size);
     scratch.spec = spec;
     if (spec != NULL && !unpack(&scratch, spec, value, err))
         error_wrap(err, "unpack '%.*s'", SLICE_ARG(key));
     else if (spec == NULL || (resource = copy_compactly(&scratch)) == NULL)
         error_set(err, GW_NO_MEMORY, "unpack '%.*s'", SLICE_ARG(key));
-    arena_deinit(&scratch.arena);
+    arena_deinit(&arena);
     return resource;
 }
 

@@ -1,7 +1,7 @@
 /* A resource: one configuration object, decoded and validated in isolation.
  *
  * A resource is immutable, so any thread may read it. It has an atomic reference count,
- * and one arena owns everything that it points to. The revisions come from the record's
+ * and owns everything that it points to. The revisions come from the record's
  * envelope in the store; the times and the author are part of the record's value. */
 #ifndef GW_MODEL_CATALOG_RESOURCE_H
 #define GW_MODEL_CATALOG_RESOURCE_H
@@ -49,7 +49,7 @@ struct resource {
     bool has_holes; /* broken, and some values of its spec are missing */
     /* private */
     unsigned references; /* atomic */
-    struct arena arena;
+    struct arena *arena; /* owned; NULL until resource_arena() needs it */
 };
 
 /* Returns the spec of a Policy, or the inline policy of a Route. Returns NULL for other
@@ -77,6 +77,11 @@ struct resource *resource_decode_broken(const struct value *root, struct slice f
 struct resource *resource_ref(const struct resource *resource);
 void resource_unref(const struct resource *resource);
 
+/* Returns the arena for additions to a resource that is not shared yet. NULL: out of
+ * memory. */
+struct arena *resource_arena(struct resource *resource);
+/* arena_copy() into that arena. The data is NULL if out of memory. */
+struct slice resource_copy_text(struct resource *resource, struct slice text);
 /* Copies created_ms and the revisions from `old`, which may be NULL, and records the
  * time and author of the update. Call it before the resource is shared. */
 void resource_stamp(struct resource *resource, const struct resource *old, uint64_t now_ms,

@@ -114,7 +114,6 @@ struct route_spec {
     ARRAY(struct split_part) split;
     const struct redirect_spec *redirect;
     const struct respond_spec *respond;
-    int split_by;
     const struct rewrite_spec *rewrite;
     const struct mirror_spec *mirror;
     const struct fallback_spec *fallback;
@@ -123,6 +122,7 @@ struct route_spec {
     struct bulkhead_spec bulkhead;
     ARRAY(struct slice) policies;
     const struct policy_spec *own_policy; /* sections given inline; never NULL */
+    int split_by;
     bool overrides_auth; /* its `auth` is meant to be weaker than the inherited one */
 };
 

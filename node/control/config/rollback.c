@@ -50,9 +50,12 @@ static void rollback_free(struct rollback *rollback)
 static bool keep_revocations(struct resource *resource, const struct resource *now)
 {
     static const struct consumer_spec deleted = {.disabled = true};
-    const struct consumer_spec *kept = consumer_keep_revocations(
-        &resource->arena, resource->consumer, now == NULL ? &deleted : now->consumer);
+    struct arena *arena = resource_arena(resource);
 
+    if (arena == NULL)
+        return false;
+    const struct consumer_spec *kept = consumer_keep_revocations(
+        arena, resource->consumer, now == NULL ? &deleted : now->consumer);
     if (kept == NULL)
         return false;
     resource->consumer = kept;

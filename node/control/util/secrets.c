@@ -210,7 +210,7 @@ static void keep_same(const struct settling *settling, const char *path,
                     old->value, &before, &is_old, &err) == GW_OK &&
         slice_equal(buffer_slice(&before), given->plain) &&
         !(is_old && settling->author->is_rotation)) {
-        struct slice copy = arena_copy(&settling->resource->arena, old->value);
+        struct slice copy = resource_copy_text(settling->resource, old->value);
         *ret_is_kept = copy.data != NULL;
         if (*ret_is_kept)
             *blob = (struct blob){.form = BLOB_SEALED, .value = copy};
@@ -234,7 +234,7 @@ static void store(const struct settling *settling, const char *path,
                                  &err)
             : secret_store(key, at, given->plain, &text, &err);
     if (result == GW_OK) {
-        struct slice copy = arena_copy(&settling->resource->arena, buffer_slice(&text));
+        struct slice copy = resource_copy_text(settling->resource, buffer_slice(&text));
         if (copy.data == NULL)
             error_set(&err, GW_NO_MEMORY, "out of memory");
         else

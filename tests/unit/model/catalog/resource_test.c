@@ -168,7 +168,7 @@ static void check_round_trip(const char *text)
         fprintf(stderr, "%s\n", err.text);
     assert_non_null(second);
     assert_true(resource_equal(first, second));
-    assert_int_equal(second->arena.used, 0); /* it is one allocation */
+    assert_null(second->arena); /* it is one allocation */
     assert_int_equal(second->mod_revision, 7);
     assert_int_equal(second->created_ms, 1234567890123);
     assert_true(slice_equal(second->updated_by, SLICE("tester")));

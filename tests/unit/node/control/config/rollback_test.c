@@ -11,18 +11,19 @@ static void a_rollback_fails_if_it_cannot_keep_revocations(void **state)
     static struct request request;
     struct catalog_version version = {0};
     struct consumer_spec spec = {0};
-    struct resource resource = {.kind = KIND_CONSUMER, .consumer = &spec};
+    struct arena arena;
+    struct resource resource = {.kind = KIND_CONSUMER, .consumer = &spec, .arena = &arena};
     struct change_item item = {
         .kind = KIND_CONSUMER, .name = SLICE("ann"), .resource = &resource};
     struct change change = {.items = &item, .count = 1};
     struct rollback rollback = {.request = &request, .catalog_version = &version};
 
     (void)state;
-    arena_init(&resource.arena, 0, 1);
+    arena_init(&arena, 0, 1);
     write_body(&rollback, &change);
     assert_int_equal(rollback.err.code, GW_NO_MEMORY);
     assert_int_equal(request.prepared.size, 0);
-    arena_deinit(&resource.arena);
+    arena_deinit(&arena);
 }
 
 static void a_key_is_never_copied_without_its_expiry(void **state)
