@@ -6,12 +6,17 @@
 
 #include <stdlib.h>
 
+/* A large change affects this many resources, plus this fraction of all. The minimum is
+ * above what a node reads on its control thread (catalog_version_read_few()). */
+#define LARGE_CHANGE_MIN     500
+#define LARGE_CHANGE_DIVISOR 16
+
 void catalog_init(struct catalog *catalog)
 {
     *catalog = (struct catalog){.revision = 0};
 }
 
-static void drop_index(struct catalog *catalog)
+void catalog_drop_index(struct catalog *catalog)
 {
     catalog->is_indexed = false;
     cow_set_deinit(&catalog->referrers);
@@ -25,8 +30,16 @@ void catalog_deinit(struct catalog *catalog)
         return;
     for (int kind = 0; kind < KIND_COUNT; kind++)
         cow_set_deinit(&catalog->by_kind[kind]);
-    drop_index(catalog);
+    catalog_drop_index(catalog);
     catalog_init(catalog);
+}
+
+static void share_index(const struct catalog *from, struct catalog *to)
+{
+    to->is_indexed = from->is_indexed;
+    cow_set_share(&from->referrers, &to->referrers);
+    cow_set_share(&from->matches, &to->matches);
+    cow_set_share(&from->subtrees, &to->subtrees);
 }
 
 void catalog_clone(const struct catalog *catalog, struct catalog *ret_copy)
@@ -35,10 +48,7 @@ void catalog_clone(const struct catalog *catalog, struct catalog *ret_copy)
     ret_copy->revision = catalog->revision;
     for (int kind = 0; kind < KIND_COUNT; kind++)
         cow_set_share(&catalog->by_kind[kind], &ret_copy->by_kind[kind]);
-    ret_copy->is_indexed = catalog->is_indexed;
-    cow_set_share(&catalog->referrers, &ret_copy->referrers);
-    cow_set_share(&catalog->matches, &ret_copy->matches);
-    cow_set_share(&catalog->subtrees, &ret_copy->subtrees);
+    share_index(catalog, ret_copy);
 }
 
 bool catalog_index(struct catalog *catalog)
@@ -53,9 +63,54 @@ bool catalog_index(struct catalog *catalog)
         {
             if (catalog_index_put(catalog, resource))
                 continue;
-            drop_index(catalog);
+            catalog_drop_index(catalog);
             return false;
         }
+    return true;
+}
+
+static bool index_difference(void *catalog, const struct resource *before,
+                             const struct resource *after)
+{
+    return (before == NULL || catalog_index_remove(catalog, before)) &&
+           (after == NULL || catalog_index_put(catalog, after));
+}
+
+static bool count_down(void *context, const struct resource *before,
+                       const struct resource *after)
+{
+    size_t *left = context;
+
+    (void)before;
+    (void)after;
+    return --*left > 0;
+}
+
+/* Such a change would copy most nodes of the index. The others would be scattered over the
+ * memory of the old version, and keep its pages resident. */
+static bool is_large_change(const struct catalog *before, const struct catalog *after)
+{
+    size_t left = LARGE_CHANGE_MIN;
+
+    for (int kind = 0; kind < KIND_COUNT; kind++)
+        left += catalog_count(after, (enum kind)kind) / LARGE_CHANGE_DIVISOR;
+    for (int kind = 0; kind < KIND_COUNT; kind++)
+        if (!catalog_diff(before, after, (enum kind)kind, count_down, &left))
+            return true;
+    return false;
+}
+
+bool catalog_index_from(struct catalog *catalog, const struct catalog *before)
+{
+    if (catalog->is_indexed || !before->is_indexed || is_large_change(before, catalog))
+        return catalog_index(catalog);
+    share_index(before, catalog);
+    for (int kind = 0; kind < KIND_COUNT; kind++) {
+        if (catalog_diff(before, catalog, (enum kind)kind, index_difference, catalog))
+            continue;
+        catalog_drop_index(catalog);
+        return false;
+    }
     return true;
 }
 
@@ -81,7 +136,7 @@ bool catalog_with_broken(const struct catalog *after, const struct change *chang
                          struct catalog *ret_copy)
 {
     catalog_clone(after, ret_copy);
-    drop_index(ret_copy);
+    catalog_drop_index(ret_copy);
     for (size_t i = 0; i < change->broken_count; i++) {
         const struct resource *resource = change->broken[i].resource;
         if (name_is_valid(resource->name) && !put(ret_copy, resource)) {

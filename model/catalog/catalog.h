@@ -27,6 +27,11 @@ void catalog_clone(const struct catalog *catalog, struct catalog *ret_copy);
 /* Builds the index, in about a microsecond per resource. Later puts and deletes maintain
  * it. Returns false, leaving no index, if out of memory. */
 bool catalog_index(struct catalog *catalog);
+/* Like catalog_index(), but if `before` has an index, it derives the new one from that. The
+ * cost is then in proportion to the differences between the catalogs. After a large change
+ * it builds a new index. */
+bool catalog_index_from(struct catalog *catalog, const struct catalog *before);
+void catalog_drop_index(struct catalog *catalog);
 
 /* Adds a reference to the resource, replacing any with the same key. Returns false if
  * out of memory or if the resource is broken. */

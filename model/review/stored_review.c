@@ -1,49 +1,33 @@
-/* Only the leader's catalog has an index. On other nodes the review maintains its own, by
- * applying the differences to its previous catalog. */
+/* Only the leader's catalog has an index, and the review borrows it for each update. On
+ * other nodes the review keeps its own, and derives each version from the previous one. */
 #include "model/review/stored_review.h"
 
 #include "model/review/review.h"
 
-struct update {
-    struct catalog *indexed; /* gets the differences too; may be NULL */
-    struct catalog *due;
-};
-
-static bool take_difference(void *context, const struct resource *before,
+static bool take_difference(void *due, const struct resource *before,
                             const struct resource *after)
 {
-    const struct update *update = context;
-
     if (after != NULL)
-        return (update->indexed == NULL || catalog_put(update->indexed, after)) &&
-               catalog_put(update->due, after);
-    return (update->indexed == NULL ||
-            catalog_delete(update->indexed, before->kind, before->name)) &&
-           (catalog_get(update->due, before->kind, before->name) == NULL ||
-            catalog_delete(update->due, before->kind, before->name));
+        return catalog_put(due, after);
+    return catalog_get(due, before->kind, before->name) == NULL ||
+           catalog_delete(due, before->kind, before->name);
 }
 
 /* Moves `review->catalog` to `catalog`, and adds the changed resources to `due`. */
 static bool follow(struct stored_review *review, const struct catalog *catalog,
                    struct catalog *due)
 {
-    const bool is_first = !review->catalog.is_indexed;
     struct catalog next;
-    struct update update = {catalog->is_indexed || is_first ? NULL : &next, due};
-    bool is_ok = true;
 
-    catalog_clone(update.indexed == NULL ? catalog : &review->catalog, &next);
-    for (int kind = 0; kind < KIND_COUNT; kind++) {
+    catalog_clone(catalog, &next);
+    bool is_ok = catalog_index_from(&next, &review->catalog);
+    for (int kind = 0; is_ok && review->has_catalog && kind < KIND_COUNT; kind++)
         is_ok =
-            is_ok && (is_first || catalog_diff(&review->catalog, catalog, (enum kind)kind,
-                                               take_difference, &update));
-        /* The sets are equal now. Sharing them keeps the next diff short. */
-        cow_set_deinit(&next.by_kind[kind]);
-        cow_set_share(&catalog->by_kind[kind], &next.by_kind[kind]);
-    }
+            catalog_diff(&review->catalog, catalog, (enum kind)kind, take_difference, due);
     catalog_deinit(&review->catalog);
     review->catalog = next;
-    return is_ok && catalog_index(&review->catalog);
+    review->has_catalog = true;
+    return is_ok;
 }
 
 static bool review_one(struct stored_review *review, const struct resource *resource,
@@ -67,7 +51,7 @@ bool stored_review_update(struct stored_review *review, const struct catalog *ca
     struct catalog due = review->failing;
     const struct resource *resource;
 
-    review->is_complete = is_full || !review->catalog.is_indexed;
+    review->is_complete = is_full || !review->has_catalog;
     review->reviewed_count = 0;
     catalog_init(&review->failing);
     bool is_ok = follow(review, catalog, &due);
@@ -77,9 +61,18 @@ bool stored_review_update(struct stored_review *review, const struct catalog *ca
             is_ok &= review_one(review, resource, report, context);
         }
     catalog_deinit(&due);
+    /* Until the next update, a borrowed index could become a second, outdated copy. */
+    if (catalog->is_indexed)
+        catalog_drop_index(&review->catalog);
     if (!is_ok)
         stored_review_deinit(review);
     return is_ok;
+}
+
+bool stored_review_duplicates_index(const struct stored_review *review,
+                                    const struct catalog *catalog)
+{
+    return review->catalog.is_indexed && catalog->is_indexed;
 }
 
 void stored_review_deinit(struct stored_review *review)
@@ -88,4 +81,5 @@ void stored_review_deinit(struct stored_review *review)
         return;
     catalog_deinit(&review->catalog);
     catalog_deinit(&review->failing);
+    review->has_catalog = false;
 }

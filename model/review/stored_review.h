@@ -9,10 +9,11 @@
 #include "model/catalog/catalog.h"
 
 struct stored_review {      /* zeroed: nothing was reviewed yet */
-    struct catalog catalog; /* as of the last update; indexed */
+    struct catalog catalog; /* as of the last update; indexed if the original was not */
     struct catalog failing; /* its resources with problems */
     size_t reviewed_count;  /* by the last update */
-    bool is_complete;       /* the last update reviewed every resource */
+    bool has_catalog;
+    bool is_complete; /* the last update reviewed every resource */
 };
 
 typedef void (*stored_review_fn)(void *context, const struct resource *resource,
@@ -22,6 +23,9 @@ typedef void (*stored_review_fn)(void *context, const struct resource *resource,
  * out of memory; the next update is then a full one. */
 bool stored_review_update(struct stored_review *review, const struct catalog *catalog,
                           bool is_full, stored_review_fn report, void *context);
+/* Whether the review keeps its own index although `catalog` has one. An update frees it. */
+bool stored_review_duplicates_index(const struct stored_review *review,
+                                    const struct catalog *catalog);
 void stored_review_deinit(struct stored_review *review);
 
 #endif

@@ -116,13 +116,17 @@ static void doctor_review_tick(struct control *control)
     struct review_state *state = &findings_state(control)->review;
     const uint64_t now_ms = time_monotonic_ms();
 
-    if (state->is_running || control->visible == NULL || now_ms < state->next_ms)
+    if (state->is_running || control->visible == NULL)
         return;
     const struct catalog *catalog = &control->visible->catalog;
+    const bool may_start = now_ms >= state->next_ms;
     const bool is_full =
-        state->partial_since_ms != 0 &&
+        may_start && state->partial_since_ms != 0 &&
         now_ms >= state->partial_since_ms + count_objects(catalog) * FULL_DELAY_MS;
-    if (!is_full && (!is_due(control) || is_small(catalog)))
+    /* A node that has become the leader does not wait to free the review's own index. */
+    const bool is_wanted = (may_start && is_due(control)) ||
+                           stored_review_duplicates_index(&state->stored, catalog);
+    if (!is_full && (!is_wanted || is_small(catalog)))
         return;
     struct review_pass *pass = calloc(1, sizeof *pass);
     if (pass == NULL)

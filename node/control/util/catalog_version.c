@@ -192,6 +192,7 @@ static enum result read_changes(struct txn *txn, const struct catalog_version *b
         (revision < since || (revision > since && (oldest == 0 || oldest > since))))
         return GW_NOT_FOUND;
     catalog_clone(&before->catalog, &catalog_version->catalog);
+    catalog_drop_index(&catalog_version->catalog);
     if (result == GW_OK && revision > since)
         result = cursor_open_at(txn, ENV_HISTORY, since + 1, &cursor);
     while (result == GW_OK && cursor != NULL) {
@@ -210,7 +211,14 @@ static enum result read_changes(struct txn *txn, const struct catalog_version *b
             result = cursor_next(cursor);
     }
     cursor_close(cursor);
-    return result == GW_NOT_FOUND ? GW_OK : result;
+    if (result != GW_OK && result != GW_NOT_FOUND)
+        return result;
+    /* The index is updated last. A large change copies most of its nodes, and the next one
+     * frees them. Between the resources, they would leave holes that cannot be trimmed. */
+    if (before->catalog.is_indexed &&
+        !catalog_index_from(&catalog_version->catalog, &before->catalog))
+        return no_memory(err);
+    return GW_OK;
 }
 
 static enum result read_catalog(struct txn *txn, const struct catalog_version *before,

@@ -241,10 +241,55 @@ static void the_index_agrees_with_the_walk(void **state)
     buffer_deinit(&text);
 }
 
+static void put_numbered_route(struct catalog *catalog, unsigned number)
+{
+    struct diagnostics diagnostics;
+    char document[256];
+
+    snprintf(document, sizeof document,
+             GW "kind: Route\nmetadata: {name: r%u}\n"
+                "spec: {match: {path: {prefix: /p%u}}, service: s%u}\n",
+             number, below(1000), below(4));
+    diagnostics_init(&diagnostics);
+    struct resource *route = decode_text(document, &diagnostics);
+    assert_non_null(route);
+    assert_true(catalog_put(catalog, route));
+    resource_unref(route);
+    diagnostics_deinit(&diagnostics);
+}
+
+static void a_derived_index_equals_a_new_one_after_small_and_large_changes(void **state)
+{
+    static const unsigned sizes[] = {100, 0, 1, 20, 2000, 300, 2000, 1};
+    struct catalog before;
+
+    (void)state;
+    rng_init(&rng, 8);
+    catalog_init(&before);
+    for (size_t i = 0; i < sizeof sizes / sizeof *sizes; i++) {
+        struct catalog after;
+        catalog_clone(&before, &after);
+        catalog_drop_index(&after);
+        for (unsigned n = 0; n < sizes[i]; n++) {
+            char name[16];
+            snprintf(name, sizeof name, "r%u", below(3000));
+            catalog_delete(&after, KIND_ROUTE, slice_from_string(name));
+            put_numbered_route(&after, below(3000));
+        }
+        assert_true(catalog_index_from(&after, &before));
+        assert_index_is_right(&after);
+        assert_index_is_right(&before);
+        catalog_deinit(&before);
+        before = after;
+    }
+    catalog_deinit(&before);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_index_agrees_with_the_walk),
+        cmocka_unit_test(a_derived_index_equals_a_new_one_after_small_and_large_changes),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

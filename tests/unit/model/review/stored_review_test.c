@@ -163,11 +163,38 @@ static void an_update_reviews_only_changed_and_failing_resources(void **state)
     catalog_deinit(&catalog);
 }
 
+static void the_review_keeps_an_index_only_if_the_catalog_has_none(void **state)
+{
+    struct stored_review review = {0};
+    struct catalog catalog;
+
+    (void)state;
+    catalog_init(&catalog);
+    put_route(&catalog, make_route("all", "{path: {prefix: /a}}", 0));
+    assert_update(&review, &catalog, false, 1, "");
+    assert_true(review.catalog.is_indexed);
+    assert_false(stored_review_duplicates_index(&review, &catalog));
+
+    assert_true(catalog_index(&catalog)); /* the node has become the leader */
+    assert_true(stored_review_duplicates_index(&review, &catalog));
+    assert_update(&review, &catalog, false, 0, "");
+    assert_false(review.catalog.is_indexed);
+    assert_false(stored_review_duplicates_index(&review, &catalog));
+    put_route(&catalog, make_route("low", "{path: {prefix: /a/x}}", -1));
+    assert_update(&review, &catalog, false, 1, "low:shadowed_route ");
+
+    catalog_drop_index(&catalog);
+    assert_update(&review, &catalog, false, 1, "low:shadowed_route ");
+    stored_review_deinit(&review);
+    catalog_deinit(&catalog);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_change_reports_the_routes_that_it_shadows),
         cmocka_unit_test(an_update_reviews_only_changed_and_failing_resources),
+        cmocka_unit_test(the_review_keeps_an_index_only_if_the_catalog_has_none),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
