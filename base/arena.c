@@ -49,14 +49,19 @@ static pthread_key_t spare_key;
 static pthread_once_t spare_once = PTHREAD_ONCE_INIT;
 static bool has_spare_key;
 
-static void spare_end(void *unused)
+void arena_free_cache(void)
 {
-    (void)unused;
-    while (spare != NULL) {
+    for (; spare != NULL; spare_count--) {
         struct arena_block *next = spare->next;
         free(spare);
         spare = next;
     }
+}
+
+static void spare_end(void *unused)
+{
+    (void)unused;
+    arena_free_cache();
     spare_count = SPARE_LIMIT; /* later destructors free their blocks */
 }
 

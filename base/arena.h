@@ -22,6 +22,9 @@ void arena_deinit(struct arena *arena);
 /* Invalidates all allocations and keeps the ordinary blocks. */
 void arena_reset(struct arena *arena);
 
+/* Frees the blocks that the calling thread has cached for later arenas. */
+void arena_free_cache(void);
+
 /* The space that an allocation of `size` bytes takes. */
 static inline size_t arena_rounded(size_t size)
 {

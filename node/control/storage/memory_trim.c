@@ -5,22 +5,15 @@
  * the database that were read stay mapped. Trimming locks each of malloc's arenas in turn,
  * so it runs on the pool, and only once the changes have stopped. */
 #include "node/control/core/control_internal.h"
+#include "node/control/storage/trim_schedule.h"
 
 #include <malloc.h>
-
-#define CHANGED_OBJECTS_MIN 2000
-#define QUIET_MS            400
-#define POSTPONED_MAX_MS    10000
-/* The previous runtime config and catalog may outlive the first trim. */
-#define REPEAT_AFTER_MS 5000
 
 struct memory_trim {
     struct job job;
     struct catalog_version *seen; /* shared; NULL: none yet */
-    size_t changed_count;         /* objects, since the last trim */
-    uint64_t due_ms;              /* 0: no trim is planned */
-    uint64_t latest_ms;           /* further changes do not postpone it beyond this */
-    bool is_running, is_repeat;
+    struct trim_schedule schedule;
+    bool is_running;
 };
 
 static struct memory_trim *memory_trim(const struct control *control);
@@ -28,33 +21,30 @@ static struct memory_trim *memory_trim(const struct control *control);
 static bool count_change(void *context, const struct resource *before,
                          const struct resource *after)
 {
-    struct memory_trim *trim = context;
+    size_t *count = context;
 
     (void)before;
     (void)after;
-    return ++trim->changed_count < CHANGED_OBJECTS_MIN;
+    return ++*count < TRIM_CHANGED_OBJECTS_MIN;
 }
 
 static void on_catalog(struct control *control)
 {
     struct memory_trim *trim = memory_trim(control);
-    const uint64_t now_ms = control_now_ms(control);
+    size_t count = 0;
 
     if (control->visible == NULL)
         return;
+    const struct catalog *before = trim->seen == NULL ? NULL : &trim->seen->catalog;
+    const struct catalog *after = &control->visible->catalog;
+    /* A new index counts as a change of all objects: it replaces that of the review. */
+    if (before != NULL && !before->is_indexed && after->is_indexed)
+        before = NULL;
     for (int kind = 0; kind < KIND_COUNT; kind++)
-        catalog_diff(trim->seen == NULL ? NULL : &trim->seen->catalog,
-                     &control->visible->catalog, (enum kind)kind, count_change, trim);
+        catalog_diff(before, after, (enum kind)kind, count_change, &count);
     catalog_version_unref(trim->seen);
     trim->seen = catalog_version_ref(control->visible);
-    if (trim->changed_count < CHANGED_OBJECTS_MIN)
-        return;
-    trim->changed_count = 0;
-    if (trim->due_ms == 0 || trim->is_repeat)
-        trim->latest_ms = now_ms + POSTPONED_MAX_MS;
-    trim->due_ms =
-        now_ms + QUIET_MS < trim->latest_ms ? now_ms + QUIET_MS : trim->latest_ms;
-    trim->is_repeat = false;
+    trim_schedule_add_changes(&trim->schedule, count, control_now_ms(control));
 }
 
 static void trim_run(struct job *job)
@@ -78,12 +68,11 @@ static void on_tick(struct control *control, uint64_t now_ms)
     const bool is_compiling = control->has_side && control->visible != NULL &&
                               control->served_revision < control->visible->catalog.revision;
 
-    if (trim->due_ms == 0 || now_ms < trim->due_ms || trim->is_running ||
-        control->is_ending || (is_compiling && now_ms < trim->latest_ms))
+    if (trim->is_running || control->is_ending ||
+        !trim_schedule_take_due(&trim->schedule, is_compiling, now_ms))
         return;
-    trim->due_ms = trim->is_repeat ? 0 : now_ms + REPEAT_AFTER_MS;
-    trim->is_repeat = !trim->is_repeat;
     trim->is_running = true;
+    arena_free_cache(); /* a large request has filled that of the control thread */
     job_start(&trim->job, control->loop, trim_run, trim_done, control);
 }
 
