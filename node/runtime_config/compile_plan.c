@@ -20,32 +20,32 @@ static enum result find_service(struct compile *compile, struct slice name,
                            SLICE_ARG(name));
 }
 
-static enum result plan_services(struct compile *compile, const struct route_spec *spec,
-                                 struct plan *plan, struct error *err)
+/* A split with one unconditional part is the same as `service`. */
+static bool has_split(const struct route_spec *spec)
+{
+    return spec->split.count > 1 ||
+           (spec->split.count == 1 && spec->split.items[0].when != NULL);
+}
+
+static enum result plan_split(struct compile *compile, const struct route_spec *spec,
+                              struct plan_options *options, struct error *err)
 {
     struct arena *arena = compile_arena(compile);
-    size_t count = spec->split.count > 0 ? spec->split.count : 1;
+    const size_t count = spec->split.count;
     struct plan_split *splits = arena_zalloc(arena, count * sizeof *splits);
     enum result result;
 
     if (splits == NULL)
         return error_set(err, GW_NO_MEMORY, "compile split");
-    plan->action = PLAN_PROXY;
-    plan->splits = splits;
-    plan->split_count = (uint32_t)count;
-    if (spec->split.count == 0) {
-        splits[0].weight = plan->weight_total = 1;
-        result = find_service(compile, spec->service, &splits[0].service, err);
-        plan->only = splits[0].service;
-        return result;
-    }
+    options->splits = splits;
+    options->split_count = (uint32_t)count;
     for (size_t i = 0; i < count; i++) {
         const struct split_part *part = &spec->split.items[i];
         result = find_service(compile, part->service, &splits[i].service, err);
         if (result != GW_OK)
             return result;
         splits[i].weight = policy_ms((uint64_t)(part->weight < 0 ? 0 : part->weight));
-        plan->weight_total += splits[i].weight;
+        options->weight_total += splits[i].weight;
         if (part->when == NULL)
             continue;
         struct split_condition *when = arena_alloc(arena, sizeof *when);
@@ -59,9 +59,6 @@ static enum result plan_services(struct compile *compile, const struct route_spe
                                                           part->when->exact.size == 0};
         splits[i].when = when;
     }
-    if (count == 1 && splits[0].when == NULL)
-        plan->only = splits[0].service;
-    plan->split_by = (uint8_t)spec->split_by;
     return GW_OK;
 }
 
@@ -112,8 +109,8 @@ enum result compile_path_pattern(struct compile *compile, struct slice text,
 }
 
 static enum result plan_rewrite(struct compile *compile, const struct rewrite_spec *spec,
-                                const struct router_route *route, struct plan *plan,
-                                struct error *err)
+                                const struct router_route *route,
+                                struct plan_options *options, struct error *err)
 {
     struct arena *arena = compile_arena(compile);
     struct plan_rewrite *rewrite = arena_zalloc(arena, sizeof *rewrite);
@@ -121,7 +118,7 @@ static enum result plan_rewrite(struct compile *compile, const struct rewrite_sp
 
     if (rewrite == NULL)
         return error_set(err, GW_NO_MEMORY, "compile rewrite");
-    plan->rewrite = rewrite;
+    options->rewrite = rewrite;
     if (spec->host.size > 0 &&
         (result = target_template(compile, spec->host, &rewrite->host, err)) != GW_OK)
         return error_wrap(err, "host");
@@ -152,7 +149,7 @@ static enum result plan_rewrite(struct compile *compile, const struct rewrite_sp
 
 /* scheme://host[:port]path?query, from what is given and what the request had. */
 static enum result plan_redirect(struct compile *compile, const struct redirect_spec *spec,
-                                 struct plan *plan, struct error *err)
+                                 struct plan_response *response, struct error *err)
 {
     struct arena *arena = compile_arena(compile);
     const struct template *path = NULL;
@@ -192,10 +189,9 @@ static enum result plan_redirect(struct compile *compile, const struct redirect_
     /* A path that brings a query of its own replaces the request's. */
     if (path == NULL || slice_find_byte(spec->path, '?') == SIZE_MAX)
         parts[count++].variable = TEMPLATE_QUERY_MARK;
-    plan->action = PLAN_REDIRECT;
-    plan->status = (uint16_t)spec->status;
-    plan->redirect_location = template_of_parts(arena, parts, count);
-    return plan->redirect_location == NULL
+    response->status = (uint16_t)spec->status;
+    response->redirect_location = template_of_parts(arena, parts, count);
+    return response->redirect_location == NULL
                ? error_set(err, GW_NO_MEMORY, "compile redirect")
                : GW_OK;
 }
@@ -203,18 +199,18 @@ static enum result plan_redirect(struct compile *compile, const struct redirect_
 /* If the file cannot be read, an error status is kept and any other status becomes 503, so
  * that the error text is not mistaken for the content. */
 static enum result respond_from_file(struct compile *compile, struct slice path,
-                                     struct plan *plan)
+                                     struct plan_response *response)
 {
     struct error err = ERROR_NONE;
 
-    if (shared_files_read_body(compile, path, &plan->body, &err) == GW_OK)
+    if (shared_files_read_body(compile, path, &response->body, &err) == GW_OK)
         return GW_OK;
     if (err.code == GW_NO_MEMORY)
         return GW_NO_MEMORY;
     unreadable_note(compile, false, "respond.body", err.text);
-    plan->status = plan->status < 400 ? 503 : plan->status;
-    plan->respond_header_count = 0;
-    plan->body = SLICE("this node cannot read the file for this response\n");
+    response->status = response->status < 400 ? 503 : response->status;
+    response->header_count = 0;
+    response->body = SLICE("this node cannot read the file for this response\n");
     return GW_OK;
 }
 
@@ -232,7 +228,7 @@ static enum body_quoting quoting_of(const struct respond_spec *spec)
 }
 
 static enum result respond_inline(struct arena *arena, const struct respond_spec *spec,
-                                  struct plan *plan, struct error *err)
+                                  struct plan_response *response, struct error *err)
 {
     const struct template *template;
     enum result result = template_compile(arena, spec->body.value, &template, err);
@@ -240,15 +236,15 @@ static enum result respond_inline(struct arena *arena, const struct respond_spec
     if (result != GW_OK || template->count == 0)
         return result;
     if (template->count == 1 && template->parts[0].variable == TEMPLATE_LITERAL)
-        plan->body = template->parts[0].text;
+        response->body = template->parts[0].text;
     else
-        plan->body_template = template;
-    plan->body_quoting = (uint8_t)quoting_of(spec);
+        response->body_template = template;
+    response->body_quoting = (uint8_t)quoting_of(spec);
     return GW_OK;
 }
 
 static enum result plan_respond(struct compile *compile, const struct respond_spec *spec,
-                                struct plan *plan, struct error *err)
+                                struct plan_response *response, struct error *err)
 {
     struct arena *arena = compile_arena(compile);
     struct policy_compile policy = {.arena = arena};
@@ -263,14 +259,13 @@ static enum result plan_respond(struct compile *compile, const struct respond_sp
         if (result != GW_OK)
             return result;
     }
-    plan->action = PLAN_RESPOND;
-    plan->status = (uint16_t)spec->status;
-    plan->respond_headers = headers;
-    plan->respond_header_count = (uint32_t)spec->headers.count;
+    response->status = (uint16_t)spec->status;
+    response->headers = headers;
+    response->header_count = (uint32_t)spec->headers.count;
     if (spec->body.form == BLOB_INLINE)
-        return respond_inline(arena, spec, plan, err);
+        return respond_inline(arena, spec, response, err);
     if (spec->body.form == BLOB_NODE_FILE &&
-        respond_from_file(compile, spec->body.value, plan) != GW_OK)
+        respond_from_file(compile, spec->body.value, response) != GW_OK)
         return error_set(err, GW_NO_MEMORY, "compile respond");
     if (spec->body.form == BLOB_SEALED)
         compile_warn(compile, "respond.body: a sealed body is not served: use {file}");
@@ -278,8 +273,8 @@ static enum result plan_respond(struct compile *compile, const struct respond_sp
 }
 
 static enum result plan_maintenance(struct compile *compile,
-                                    const struct maintenance_spec *spec, struct plan *plan,
-                                    struct error *err)
+                                    const struct maintenance_spec *spec,
+                                    struct plan_options *options, struct error *err)
 {
     struct arena *arena = compile_arena(compile);
 
@@ -292,22 +287,22 @@ static enum result plan_maintenance(struct compile *compile,
     if (maintenance->allow == NULL)
         return error_set(err, GW_NO_MEMORY, "compile maintenance");
     maintenance->retry_after_s = (spec->retry_after_ms + 999) / 1000;
-    plan->maintenance = maintenance;
+    options->maintenance = maintenance;
     return GW_OK;
 }
 
 static enum result plan_fallback(struct compile *compile, const struct fallback_spec *spec,
-                                 struct plan *plan, struct error *err)
+                                 struct plan_options *options, struct error *err)
 {
     struct arena *arena = compile_arena(compile);
 
     if (spec == NULL)
         return GW_OK;
     struct plan_fallback *fallback = arena_zalloc(arena, sizeof *fallback);
-    struct plan *respond = arena_zalloc(arena, sizeof *respond);
+    struct plan_response *respond = arena_zalloc(arena, sizeof *respond);
     if (fallback == NULL || respond == NULL)
         return error_set(err, GW_NO_MEMORY, "compile fallback");
-    plan->fallback = fallback;
+    options->fallback = fallback;
     if (spec->respond == NULL)
         return find_service(compile, spec->service, &fallback->service, err);
     fallback->respond = respond;
@@ -315,12 +310,12 @@ static enum result plan_fallback(struct compile *compile, const struct fallback_
 }
 
 static enum result plan_mirror(struct compile *compile, const struct mirror_spec *spec,
-                               struct plan *plan, struct error *err)
+                               struct plan_options *options, struct error *err)
 {
     if (spec == NULL)
         return GW_OK;
-    plan->mirror_share = spec->share;
-    return find_service(compile, spec->service, &plan->mirror, err);
+    options->mirror_share = spec->share;
+    return find_service(compile, spec->service, &options->mirror, err);
 }
 
 /* A route with `respond` or `redirect` sends no upstream request. */
@@ -332,24 +327,65 @@ static void warn_unused(struct compile *compile, const struct route_spec *spec)
         compile_warn(compile, "fallback has no effect on a route with respond or redirect");
 }
 
-/* Builds the pattern that names the route's paths in traces. */
-static bool plan_pattern(struct arena *arena, const struct router_route *route,
-                         struct plan *plan)
+static enum result plan_response(struct compile *compile, const struct route_spec *spec,
+                                 struct plan_options *options, struct error *err)
 {
-    const struct slice path = route->path;
+    struct plan_response *response = arena_zalloc(compile_arena(compile), sizeof *response);
+    enum result result;
 
-    plan->path_pattern = path;
-    if (route->path_type != ROUTE_PATH_PREFIX)
-        return true;
-    bool has_slash = path.size > 0 && path.data[path.size - 1] == '/';
-    char *text = arena_alloc(arena, path.size + 2);
-    if (text == NULL)
-        return false;
-    if (path.size > 0)
-        memcpy(text, path.data, path.size);
-    memcpy(text + path.size, has_slash ? "*" : "/*", has_slash ? 1 : 2);
-    plan->path_pattern = slice_of(text, path.size + (has_slash ? 1 : 2));
-    return true;
+    if (response == NULL)
+        return error_set(err, GW_NO_MEMORY, "compile the response");
+    options->response = response;
+    warn_unused(compile, spec);
+    if (spec->redirect != NULL) {
+        result = plan_redirect(compile, spec->redirect, response, err);
+        return result == GW_OK ? result : error_wrap(err, "redirect");
+    }
+    result = plan_respond(compile, spec->respond, response, err);
+    return result == GW_OK ? result : error_wrap(err, "respond");
+}
+
+static bool has_options(const struct route_spec *spec)
+{
+    return has_split(spec) || spec->redirect != NULL || spec->respond != NULL ||
+           spec->bulkhead.set != 0 || spec->rewrite != NULL || spec->maintenance != NULL ||
+           spec->fallback != NULL || spec->mirror != NULL;
+}
+
+static enum result plan_options(struct compile *compile, const struct route_spec *spec,
+                                const struct router_route *route, struct plan *plan,
+                                struct error *err)
+{
+    struct plan_options *options = arena_zalloc(compile_arena(compile), sizeof *options);
+    enum result result;
+
+    if (options == NULL)
+        return error_set(err, GW_NO_MEMORY, "compile a route");
+    plan->options = options;
+    options->bulkhead = compile_bulkhead(&spec->bulkhead);
+    if (plan_maintenance(compile, spec->maintenance, options, err) != GW_OK)
+        return error_wrap(err, "maintenance");
+    if (plan->action != PLAN_PROXY)
+        return plan_response(compile, spec, options, err);
+    if (has_split(spec) && (result = plan_split(compile, spec, options, err)) != GW_OK)
+        return result;
+    if (plan_fallback(compile, spec->fallback, options, err) != GW_OK)
+        return error_wrap(err, "fallback");
+    if (plan_mirror(compile, spec->mirror, options, err) != GW_OK)
+        return error_wrap(err, "mirror");
+    if (spec->rewrite == NULL)
+        return GW_OK;
+    result = plan_rewrite(compile, spec->rewrite, route, options, err);
+    return result == GW_OK ? result : error_wrap(err, "rewrite");
+}
+
+size_t compile_plan_expected_bytes(const struct route_spec *spec)
+{
+    if (!has_options(spec))
+        return 0;
+    return arena_rounded(sizeof(struct plan_options)) +
+           spec->split.count * arena_rounded(sizeof(struct plan_split)) +
+           (spec->rewrite == NULL ? 0 : arena_rounded(sizeof(struct plan_rewrite)));
 }
 
 uint64_t compile_plan_serial(void)
@@ -363,38 +399,24 @@ enum result compile_plan(struct compile *compile, const struct resource *resourc
                          const struct router_route *route, struct plan *ret_plan,
                          struct error *err)
 {
+    /* What compile_bulkhead() makes of the defaults: no limit, and so no queue. */
+    static const struct plan_options defaults = {.bulkhead = {.exempts_streams = true}};
     const struct route_spec *spec = resource->route;
-    enum result result;
 
     ret_plan->route = route->name;
     ret_plan->serial = compile_plan_serial();
-    if (!plan_pattern(compile_arena(compile), route, ret_plan))
-        return error_set(err, GW_NO_MEMORY, "compile the path");
-    ret_plan->bulkhead = compile_bulkhead(&spec->bulkhead);
-    result = plan_maintenance(compile, spec->maintenance, ret_plan, err);
-    if (result != GW_OK)
-        return error_wrap(err, "maintenance");
-    if (spec->redirect != NULL || spec->respond != NULL)
-        warn_unused(compile, spec);
-    if (spec->redirect != NULL) {
-        result = plan_redirect(compile, spec->redirect, ret_plan, err);
-        return result == GW_OK ? result : error_wrap(err, "redirect");
+    ret_plan->options = &defaults;
+    ret_plan->action = spec->redirect != NULL  ? PLAN_REDIRECT
+                       : spec->respond != NULL ? PLAN_RESPOND
+                                               : PLAN_PROXY;
+    if (ret_plan->action == PLAN_PROXY) {
+        const struct slice first =
+            spec->split.count > 0 ? spec->split.items[0].service : spec->service;
+        if (!has_split(spec) && find_service(compile, first, &ret_plan->only, err) != GW_OK)
+            return err->code;
+        ret_plan->split_by = (uint8_t)spec->split_by;
+        ret_plan->upgrades = spec->upgrades.items;
+        ret_plan->upgrade_count = (uint32_t)spec->upgrades.count;
     }
-    if (spec->respond != NULL) {
-        result = plan_respond(compile, spec->respond, ret_plan, err);
-        return result == GW_OK ? result : error_wrap(err, "respond");
-    }
-    result = plan_services(compile, spec, ret_plan, err);
-    if (result != GW_OK)
-        return result;
-    ret_plan->upgrades = spec->upgrades.items;
-    ret_plan->upgrade_count = (uint32_t)spec->upgrades.count;
-    if ((result = plan_fallback(compile, spec->fallback, ret_plan, err)) != GW_OK)
-        return error_wrap(err, "fallback");
-    if ((result = plan_mirror(compile, spec->mirror, ret_plan, err)) != GW_OK)
-        return error_wrap(err, "mirror");
-    if (spec->rewrite == NULL)
-        return GW_OK;
-    result = plan_rewrite(compile, spec->rewrite, route, ret_plan, err);
-    return result == GW_OK ? result : error_wrap(err, "rewrite");
+    return has_options(spec) ? plan_options(compile, spec, route, ret_plan, err) : GW_OK;
 }

@@ -223,6 +223,7 @@ static void init_relay(struct runtime_config_relay *relay,
     relay->plan = (struct plan){.route = SLICE(RUNTIME_CONFIG_RELAY),
                                 .serial = compile_plan_serial(),
                                 .policy = &policy,
+                                .options = &plan_no_options,
                                 .action = PLAN_PROXY,
                                 .any_upgrade = true};
 }

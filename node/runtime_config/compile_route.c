@@ -120,7 +120,8 @@ static enum result compile_listener_bits(struct compile *compile,
 }
 
 static enum result compile_methods(struct compile *compile, const struct route_match *match,
-                                   struct router_route *route, struct error *err)
+                                   struct router_route *route,
+                                   struct route_details *details, struct error *err)
 {
     struct arena *arena = compile_arena(compile);
 
@@ -129,19 +130,19 @@ static enum result compile_methods(struct compile *compile, const struct route_m
     for (size_t i = 0; i < match->methods.count; i++) {
         enum http_method method = http_method_of(match->methods.items[i]);
         route->methods |= 1u << method;
-        route->other_method_count += method == HTTP_METHOD_OTHER;
+        details->other_method_count += method == HTTP_METHOD_OTHER;
     }
     /* Upstreams serve HEAD with the handler for GET (RFC 9110 §9.3.2). */
     if ((route->methods & 1u << HTTP_METHOD_GET) != 0)
         route->methods |= 1u << HTTP_METHOD_HEAD;
     else
         route->is_for_head = (route->methods & 1u << HTTP_METHOD_HEAD) != 0;
-    if (route->other_method_count == 0)
+    if (details->other_method_count == 0)
         return GW_OK;
-    struct slice *others = arena_alloc(arena, route->other_method_count * sizeof *others);
+    struct slice *others = arena_alloc(arena, details->other_method_count * sizeof *others);
     if (others == NULL)
         return error_set(err, GW_NO_MEMORY, "compile methods");
-    route->other_methods = others;
+    details->other_methods = others;
     for (size_t i = 0; i < match->methods.count; i++)
         if (http_method_of(match->methods.items[i]) == HTTP_METHOD_OTHER)
             *others++ = arena_copy(arena, match->methods.items[i]);
@@ -201,25 +202,43 @@ enum result compile_hosts(struct compile *compile, const struct route_match *mat
     return GW_OK;
 }
 
+static enum result keep_details(struct compile *compile,
+                                const struct route_details *details,
+                                struct router_route *route, struct error *err)
+{
+    const struct conditions_of_route *conditions = &details->conditions;
+
+    route->is_conditional = details->other_method_count > 0 ||
+                            conditions->header_count > 0 || conditions->query_count > 0 ||
+                            conditions->listeners != NULL;
+    route->details = &router_no_details;
+    if (!route->is_conditional && route->path_type != ROUTE_PATH_REGEX &&
+        details->spelling.respelled_hosts == NULL && !details->spelling.is_respelled)
+        return GW_OK;
+    struct route_details *copy = arena_alloc(compile_arena(compile), sizeof *copy);
+    if (copy == NULL)
+        return error_set(err, GW_NO_MEMORY, "compile a match");
+    *copy = *details;
+    route->details = copy;
+    return GW_OK;
+}
+
 static enum result compile_match(struct compile *compile, const struct resource *resource,
                                  struct router_route *route, struct error *err)
 {
     const struct route_spec *spec = resource->route;
     const struct route_match *match = &spec->match;
-    enum result result;
+    struct route_details details = {0};
 
     route->priority = (int16_t)spec->priority;
-    if ((result = compile_hosts(compile, match, route, err)) != GW_OK ||
-        (result = compile_path(compile, match->path, route, err)) != GW_OK ||
-        (result = route_spelling_compile(compile, match, route, err)) != GW_OK ||
-        (result = compile_methods(compile, match, route, err)) != GW_OK ||
-        (result = compile_conditions(compile, match, &route->conditions, err)) != GW_OK)
-        return result;
-    result = compile_listener_bits(compile, match, &route->conditions, err);
-    route->is_conditional =
-        route->other_method_count > 0 || route->conditions.header_count > 0 ||
-        route->conditions.query_count > 0 || route->conditions.listeners != NULL;
-    return result;
+    if (compile_hosts(compile, match, route, err) != GW_OK ||
+        compile_path(compile, match->path, route, err) != GW_OK ||
+        route_spelling_compile(compile, match, route, &details.spelling, err) != GW_OK ||
+        compile_methods(compile, match, route, &details, err) != GW_OK ||
+        compile_conditions(compile, match, &details.conditions, err) != GW_OK ||
+        compile_listener_bits(compile, match, &details.conditions, err) != GW_OK)
+        return err->code;
+    return keep_details(compile, &details, route, err);
 }
 
 /* --- plans --- */
@@ -261,16 +280,12 @@ static enum result fill_route(struct compile *compile, const struct resource *re
                : error_set(err, GW_NO_MEMORY, "compile the path");
 }
 
-/* What a Route with one Service allocates. Other Routes need further blocks. */
+/* A Route with a simple match, one Service and one plan allocates nothing. A Route that
+ * allocates more than expected gets further blocks. */
 static size_t expected_bytes(const struct route_spec *spec, uint32_t class_count)
 {
-    const struct path_match *path = spec->match.path;
-    const size_t prefix_size =
-        path == NULL || path->prefix.size == 0 ? 1 : path->prefix.size;
-
-    return arena_rounded(prefix_size + 2) + arena_rounded(sizeof(struct plan_split)) +
-           class_count * arena_rounded(sizeof(struct attachment)) +
-           route_terms_expected_bytes(spec);
+    return (class_count - 1) * arena_rounded(sizeof(struct attachment)) +
+           compile_plan_expected_bytes(spec) + route_terms_expected_bytes(spec);
 }
 
 static void route_free(struct cow_item *item)
@@ -291,10 +306,12 @@ enum result compile_route(struct compile *compile, const struct resource *resour
     if (route == NULL)
         return error_set(err, GW_NO_MEMORY, "compile a route");
     route->base.item.free = route_free;
+    route->plans[0].options = &plan_no_options; /* for route_free(), if the match fails */
     route->health_state = compile->runtime->health_state;
     compile->object = &route->base;
     const enum result result = fill_route(compile, resource, route, err);
     compile->object = NULL;
+    compiled_finish(&route->base);
     if (result == GW_OK)
         *ret_route = route;
     else

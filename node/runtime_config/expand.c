@@ -283,11 +283,11 @@ struct slice template_expand(const struct template *template,
     return expand(template, vars, arena, BODY_PLAIN, text_value_of);
 }
 
-struct slice plan_body(const struct plan *plan, const struct template_vars *vars,
-                       struct arena *arena)
+struct slice plan_body(const struct plan_response *response,
+                       const struct template_vars *vars, struct arena *arena)
 {
-    return expand(plan->body_template, vars, arena, (enum body_quoting)plan->body_quoting,
-                  body_value_of);
+    return expand(response->body_template, vars, arena,
+                  (enum body_quoting)response->body_quoting, body_value_of);
 }
 
 /* A path that begins with a variable is given a slash, and may bring one of its own. */
@@ -314,10 +314,10 @@ static bool sets_path(const struct template *template)
     return false;
 }
 
-struct slice plan_redirect_location(const struct plan *plan,
+struct slice plan_redirect_location(const struct plan_response *response,
                                     const struct template_vars *vars, struct arena *arena)
 {
-    const struct template *template = plan->redirect_location;
+    const struct template *template = response->redirect_location;
     struct slice text = expand(template, vars, arena, BODY_PLAIN, target_value_of);
 
     if (sets_path(template))
@@ -334,7 +334,7 @@ struct slice plan_redirect_location(const struct plan *plan,
 struct slice plan_rewrite_host(const struct plan *plan, const struct template_vars *vars,
                                struct arena *arena)
 {
-    struct slice host = template_expand(plan->rewrite->host, vars, arena);
+    struct slice host = template_expand(plan->options->rewrite->host, vars, arena);
     struct uri_host parts;
 
     return host.data != NULL && uri_host_split(host, &parts) ? host
@@ -346,13 +346,14 @@ static struct slice replace_prefix(const struct plan *plan, const struct route_q
                                    struct arena *arena)
 {
     const struct slice sent = route_query_sent_path(query);
-    const struct slice matched = uri_without_final_slash(plan->rewrite->matched_prefix);
+    const struct slice matched =
+        uri_without_final_slash(plan->options->rewrite->matched_prefix);
     const struct slice rest = slice_from(sent, sent.data == query->path.data
                                                    ? matched.size
                                                    : uri_path_offset(sent, matched.size));
-    struct slice put = plan->rewrite->prefix;
+    struct slice put = plan->options->rewrite->prefix;
 
-    if (rest.size <= plan->rewrite->matched_prefix.size - matched.size)
+    if (rest.size <= plan->options->rewrite->matched_prefix.size - matched.size)
         return put;
     if (slice_ends_with(put, SLICE("/")))
         put.size--;
@@ -401,9 +402,10 @@ static struct slice rewrite_path(const struct plan *plan, struct template_vars *
                                  struct arena *arena)
 {
     const struct route_query *query = vars->query;
-    const struct path_regex *regex = plan->rewrite == NULL ? NULL : plan->rewrite->regex;
+    const struct path_regex *regex =
+        plan->options->rewrite == NULL ? NULL : plan->options->rewrite->regex;
 
-    if (plan->rewrite != NULL && plan->rewrite->has_prefix)
+    if (plan->options->rewrite != NULL && plan->options->rewrite->has_prefix)
         return replace_prefix(plan, query, arena);
     if (regex == NULL)
         return route_query_sent_path(query);
@@ -435,8 +437,9 @@ struct slice plan_rewrite_target(const struct plan *plan, struct template_vars *
         return slice_of(to.data, to.size + 1 + query.size);
     /* A rewritten path may bring a query: both are kept, each once. */
     char join = slice_find_byte(to, '?') == SIZE_MAX ? '?' : '&';
-    if (join == '&' && plan->rewrite != NULL && plan->rewrite->regex != NULL &&
-        places_query(plan->rewrite->regex->path))
+    if (join == '&' && plan->options->rewrite != NULL &&
+        plan->options->rewrite->regex != NULL &&
+        places_query(plan->options->rewrite->regex->path))
         return to;
     char *text = arena_alloc(arena, to.size + 1 + query.size);
     if (text == NULL)

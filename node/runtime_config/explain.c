@@ -36,16 +36,16 @@ static void why_not(const struct router_route *route, const struct route_query *
 {
     const struct condition *miss;
 
-    if (!conditions_hold(&route->conditions, query, &miss)) {
+    if (!conditions_hold(&route->details->conditions, query, &miss)) {
         if (miss == NULL)
             snprintf(why, size, "not on listener %.*s",
                      SLICE_ARG(query->listener == NULL ? SLICE("(none)")
                                                        : query->listener->name));
         else
             snprintf(why, size, "%s %.*s %s%s%.*s",
-                     miss >= route->conditions.headers &&
-                             miss <
-                                 route->conditions.headers + route->conditions.header_count
+                     miss >= route->details->conditions.headers &&
+                             miss < route->details->conditions.headers +
+                                        route->details->conditions.header_count
                          ? "header"
                          : "query",
                      SLICE_ARG(miss->name), condition_words(miss),
@@ -118,9 +118,9 @@ static const char *why_not_passthrough(const struct router_route *route)
         return "has respond or redirect, which needs an HTTP request";
     if (route->has_methods)
         return "matches by methods, which TLS passthrough cannot see";
-    if (route->conditions.header_count > 0)
+    if (route->details->conditions.header_count > 0)
         return "matches by headers, which TLS passthrough cannot see";
-    return route->conditions.query_count > 0
+    return route->details->conditions.query_count > 0
                ? "matches by query, which TLS passthrough cannot see"
                : "matches by path, which TLS passthrough cannot see";
 }
@@ -130,8 +130,8 @@ static bool names_listener(const struct router_route *route,
 {
     const struct condition *miss;
 
-    return route->conditions.listeners != NULL &&
-           (conditions_hold(&route->conditions, query, &miss) || miss != NULL);
+    return route->details->conditions.listeners != NULL &&
+           (conditions_hold(&route->details->conditions, query, &miss) || miss != NULL);
 }
 
 static void why_not_tcp(const struct router_route *route, const struct route_query *query,
@@ -139,7 +139,7 @@ static void why_not_tcp(const struct router_route *route, const struct route_que
 {
     const struct condition *miss;
 
-    if (!conditions_hold(&route->conditions, query, &miss) && miss == NULL)
+    if (!conditions_hold(&route->details->conditions, query, &miss) && miss == NULL)
         snprintf(why, size, "not on listener %.*s", SLICE_ARG(query->listener->name));
     else if (!router_allows_passthrough(route))
         snprintf(why, size, "%s", why_not_passthrough(route));

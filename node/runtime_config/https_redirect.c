@@ -28,6 +28,21 @@ static uint16_t target_port(const struct compile *compile,
     return port;
 }
 
+/* NULL: out of memory. */
+static struct plan_options *redirect_options(struct compile *compile,
+                                             const struct https_redirect *redirect)
+{
+    struct plan_options *options = arena_zalloc(compile_arena(compile), sizeof *options);
+    struct plan_response *response = arena_zalloc(compile_arena(compile), sizeof *response);
+
+    if (options == NULL || response == NULL)
+        return NULL;
+    response->status = 308; /* keeps the method and the body (RFC 9110 §15.4.9) */
+    response->https_port = target_port(compile, redirect);
+    options->response = response;
+    return options;
+}
+
 static enum result make_route(struct compile *compile, struct slice *hosts, size_t count,
                               const struct plan *plan, struct router_route *ret_route,
                               struct error *err)
@@ -38,6 +53,7 @@ static enum result make_route(struct compile *compile, struct slice *hosts, size
                                        .path_type = ROUTE_PATH_PREFIX,
                                        .path = SLICE("/"),
                                        .methods = UINT32_MAX,
+                                       .details = &router_no_details,
                                        .plans = plan};
     return compile_hosts(compile, &match, ret_route, err);
 }
@@ -58,10 +74,12 @@ enum result https_redirect_compile(struct compile *compile,
     for (size_t i = 0; i < spec->https_redirects.count; i++) {
         const struct https_redirect *redirect = &spec->https_redirects.items[i];
         struct plan *plan = &owner->listener_plans[owner->listener_plan_count++];
+        struct plan_options *options = redirect_options(compile, redirect);
+        if (options == NULL)
+            return error_set(err, GW_NO_MEMORY, "compile httpsRedirects");
         *plan = *base;
         plan->action = PLAN_REDIRECT;
-        plan->status = 308; /* keeps the method and the body (RFC 9110 §15.4.9) */
-        plan->https_port = target_port(compile, redirect);
+        plan->options = options;
         if (make_route(compile, redirect->hosts.items, redirect->hosts.count, plan,
                        &routes[count++], err) != GW_OK ||
             (redirect->except.count > 0 &&
@@ -86,15 +104,15 @@ const struct plan *https_redirect_find(const struct route_query *query)
     return plan == &not_redirected ? NULL : plan;
 }
 
-struct slice plan_https_location(const struct plan *plan, const struct route_query *query,
-                                 struct arena *arena)
+struct slice plan_https_location(const struct plan_response *response,
+                                 const struct route_query *query, struct arena *arena)
 {
     /* The path as the client sent it, not the normalised one that routing uses. */
     const struct slice path =
         query->message->path.size > 0 ? query->message->path : SLICE("/");
-    const struct slice port = plan->https_port == HTTPS_PORT
+    const struct slice port = response->https_port == HTTPS_PORT
                                   ? SLICE("")
-                                  : arena_printf(arena, ":%u", plan->https_port);
+                                  : arena_printf(arena, ":%u", response->https_port);
     const struct slice host = route_query_url_host(query);
     const bool has_query = query->query.data != NULL;
 

@@ -114,10 +114,11 @@ static bool is_other_spelling(const struct check *check, const struct router_rou
 static bool restricts(const struct plan *plan, const struct plan *chosen)
 {
     return plan->action != PLAN_PROXY || plan->policy->auth != NULL ||
-           plan->maintenance != NULL || plan->policy->addresses_count > 0 ||
+           plan->options->maintenance != NULL || plan->policy->addresses_count > 0 ||
            plan->policy->rate_limit_count > 0 || plan->policy->in_flight_count > 0 ||
            plan->policy->ban_count > 0 || plan->policy->anomaly != NULL ||
-           plan->bulkhead.in_flight > 0 || plan->policy->request_header_count > 0 ||
+           plan->options->bulkhead.in_flight > 0 ||
+           plan->policy->request_header_count > 0 ||
            (plan->policy->body_bytes != 0 &&
             (chosen->policy->body_bytes == 0 ||
              plan->policy->body_bytes < chosen->policy->body_bytes));
@@ -237,11 +238,11 @@ static bool is_safe_to_strip(const struct check *check, struct slice path,
 {
     const struct plan *plan = check->plan;
 
-    if (plan->rewrite == NULL || !plan->rewrite->has_prefix ||
-        !slice_equal(plan->rewrite->prefix, SLICE("/")))
+    if (plan->options->rewrite == NULL || !plan->options->rewrite->has_prefix ||
+        !slice_equal(plan->options->rewrite->prefix, SLICE("/")))
         return true;
-    const size_t size =
-        uri_path_offset(path, uri_without_final_slash(plan->rewrite->matched_prefix).size);
+    const size_t size = uri_path_offset(
+        path, uri_without_final_slash(plan->options->rewrite->matched_prefix).size);
     const struct slice rest = slice_from(path, size);
     if ((path_reading_steps(rest) & PATH_SKIP_AUTHORITY) == 0)
         return true;

@@ -34,7 +34,7 @@ bool route_keys_each_use(const struct route_spec *spec, route_use_fn visit, void
 
 static const struct service_handle *fallback_of(const struct plan *plan)
 {
-    return plan->fallback == NULL ? NULL : plan->fallback->service;
+    return plan->options->fallback == NULL ? NULL : plan->options->fallback->service;
 }
 
 static bool take_slot(struct compile *compile, const struct plan *plan,
@@ -51,20 +51,20 @@ static bool take_slot(struct compile *compile, const struct plan *plan,
     return *ret_slot != NULL;
 }
 
-/* All plans of a route share the splits and the fallback of the first. */
+/* All plans of a route are copies of the first, which holds the references. */
 enum result route_keys_take_slots(struct compile *compile, struct compiled_route *route,
                                   struct error *err)
 {
     struct plan *plan = route->plans;
-    struct plan_split *splits = (struct plan_split *)(uintptr_t)plan->splits;
-    struct plan_fallback *fallback = (struct plan_fallback *)(uintptr_t)plan->fallback;
-    bool has_memory = fallback == NULL ||
-                      take_slot(compile, plan, fallback->service, &fallback->health_state);
+    const struct plan_options *options = plan->options;
+    struct plan_split *splits = (struct plan_split *)(uintptr_t)options->splits;
+    struct plan_fallback *fallback = (struct plan_fallback *)(uintptr_t)options->fallback;
+    bool has_memory = take_slot(compile, plan, plan->only, &plan->only_health_state);
 
-    for (uint32_t i = 0; i < plan->split_count; i++)
+    if (fallback != NULL)
+        has_memory &= take_slot(compile, plan, fallback->service, &fallback->health_state);
+    for (uint32_t i = 0; i < options->split_count; i++)
         has_memory &= take_slot(compile, plan, splits[i].service, &splits[i].health_state);
-    if (plan->only != NULL)
-        plan->only_health_state = splits[0].health_state;
     return has_memory ? GW_OK
                       : error_set(err, GW_NO_MEMORY, "allocate a health state slot");
 }
@@ -80,23 +80,26 @@ static void release_use(const struct compiled_route *route,
 void route_keys_release(struct compiled_route *route)
 {
     const struct plan *plan = route->plans;
+    const struct plan_options *options = plan->options;
 
-    for (uint32_t i = 0; i < plan->split_count; i++)
-        release_use(route, plan->splits[i].service, plan->splits[i].health_state);
-    if (plan->fallback != NULL)
-        release_use(route, plan->fallback->service, plan->fallback->health_state);
-    service_handle_unref(plan->mirror);
+    release_use(route, plan->only, plan->only_health_state);
+    for (uint32_t i = 0; i < options->split_count; i++)
+        release_use(route, options->splits[i].service, options->splits[i].health_state);
+    if (options->fallback != NULL)
+        release_use(route, options->fallback->service, options->fallback->health_state);
+    service_handle_unref(options->mirror);
 }
 
 struct health_slot *plan_find_route_health_state(const struct plan *plan,
                                                  const struct target_service *service)
 {
-    for (uint32_t i = 0; i < plan->split_count; i++)
-        if (plan->splits[i].service == service->handle)
-            return plan->splits[i].health_state;
+    for (uint32_t i = 0; i < plan->options->split_count; i++)
+        if (plan->options->splits[i].service == service->handle)
+            return plan->options->splits[i].health_state;
     const struct service_handle *fallback = fallback_of(plan);
-    return fallback != NULL && fallback == service->handle ? plan->fallback->health_state
-                                                           : NULL;
+    return fallback != NULL && fallback == service->handle
+               ? plan->options->fallback->health_state
+               : NULL;
 }
 
 struct health_slot *runtime_config_route_health_state(const struct runtime_config *runtime,

@@ -12,7 +12,7 @@ static bool is_host_respelled(struct slice written, struct slice normal)
 }
 
 static bool mark_hosts(struct arena *arena, const struct route_match *match,
-                       struct router_route *route)
+                       const struct router_route *route, struct route_spelling *spelling)
 {
     bool *marks = NULL;
 
@@ -25,14 +25,14 @@ static bool mark_hosts(struct arena *arena, const struct route_match *match,
             return false;
         marks[i] = true;
     }
-    route->spelling.respelled_hosts = marks;
+    spelling->respelled_hosts = marks;
     return true;
 }
 
 /* Stored format 6 normalised escapes, slashes and dot segments, but left raw spaces and
  * non-ASCII bytes. They are replaced by '#' to see whether a ".." removes them. */
 static bool mark_path(struct arena *scratch, struct slice written,
-                      struct router_route *route)
+                      struct route_spelling *spelling)
 {
     char *marked = arena_string(scratch, written);
 
@@ -44,15 +44,13 @@ static bool mark_path(struct arena *scratch, struct slice written,
     const struct slice normal = match_form_path(scratch, slice_of(marked, written.size));
     if (normal.data == NULL)
         return false;
-    route->spelling.is_respelled = slice_find_byte(normal, '#') != SIZE_MAX;
+    spelling->is_respelled = slice_find_byte(normal, '#') != SIZE_MAX;
     return true;
 }
 
-static enum result mark_regex(struct compile *compile, struct router_route *route,
-                              struct error *err)
+static enum result mark_regex(struct compile *compile, const struct router_route *route,
+                              struct route_spelling *spelling, struct error *err)
 {
-    struct route_spelling *spelling = &route->spelling;
-
     spelling->normal_regex = match_form_regex(compile_arena(compile), route->path);
     if (spelling->normal_regex.data == NULL)
         return error_set(err, GW_NO_MEMORY, "compile regex");
@@ -62,17 +60,18 @@ static enum result mark_regex(struct compile *compile, struct router_route *rout
 }
 
 enum result route_spelling_compile(struct compile *compile, const struct route_match *match,
-                                   struct router_route *route, struct error *err)
+                                   const struct router_route *route,
+                                   struct route_spelling *ret_spelling, struct error *err)
 {
-    if (!mark_hosts(compile_arena(compile), match, route))
+    if (!mark_hosts(compile_arena(compile), match, route, ret_spelling))
         return error_set(err, GW_NO_MEMORY, "compile hosts");
     if (route->path_type == ROUTE_PATH_REGEX)
-        return mark_regex(compile, route, err);
+        return mark_regex(compile, route, ret_spelling, err);
     if (match->path == NULL)
         return GW_OK;
     const struct slice written =
         route->path_type == ROUTE_PATH_EXACT ? match->path->exact : match->path->prefix;
-    if (written.size > 0 && !mark_path(&compile->scratch, written, route))
+    if (written.size > 0 && !mark_path(&compile->scratch, written, ret_spelling))
         return error_set(err, GW_NO_MEMORY, "compile path");
     return GW_OK;
 }

@@ -5,8 +5,10 @@
 
 #include "node/runtime_config/runtime_config_internal.h"
 
-/* Fills route->spelling. The hosts and the path of `route` are compiled from `match`. */
+/* *ret_spelling must be zeroed. The hosts and the path of `route` are compiled from
+ * `match`. */
 enum result route_spelling_compile(struct compile *compile, const struct route_match *match,
-                                   struct router_route *route, struct error *err);
+                                   const struct router_route *route,
+                                   struct route_spelling *ret_spelling, struct error *err);
 
 #endif

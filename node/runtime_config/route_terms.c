@@ -19,6 +19,13 @@ struct term {
     unsigned flags;
 };
 
+struct route_terms {
+    size_t count;
+    struct term items[]; /* in the order in which they apply */
+};
+
+static const struct route_terms no_terms;
+
 static const struct {
     const char *name;
     unsigned flags;
@@ -154,7 +161,7 @@ static bool collect_fields(struct collector *collector, const struct schema *sch
 }
 
 static bool collect_route(struct collector *collector, const struct route_spec *route,
-                          struct route_terms *ret_terms)
+                          const struct route_terms **ret_terms)
 {
     struct arena *arena = compile_arena(collector->compile);
 
@@ -169,13 +176,18 @@ static bool collect_route(struct collector *collector, const struct route_spec *
     if (!collect_fields(collector, &policy_schema, route->own_policy, SLICE("")) ||
         !collect_fields(collector, &route_schema, route, SLICE("")))
         return false;
+    *ret_terms = &no_terms;
     if (collector->count == 0)
         return true;
-    struct term *items = arena_alloc(arena, collector->count * sizeof *items);
-    for (size_t i = 0; items != NULL && i < collector->count; i++)
-        items[i] = collector->items[i];
-    *ret_terms = (struct route_terms){items, collector->count};
-    return items != NULL;
+    struct route_terms *terms =
+        arena_alloc(arena, sizeof *terms + collector->count * sizeof(struct term));
+    if (terms == NULL)
+        return false;
+    terms->count = collector->count;
+    for (size_t i = 0; i < collector->count; i++)
+        terms->items[i] = collector->items[i];
+    *ret_terms = terms;
+    return true;
 }
 
 bool route_terms_compile(struct compile *compile, struct compiled_route *route)
@@ -191,7 +203,16 @@ bool route_terms_compile(struct compile *compile, struct compiled_route *route)
 
 size_t route_terms_expected_bytes(const struct route_spec *spec)
 {
-    return spec->policies.count * arena_rounded(sizeof(struct term));
+    const size_t count = spec->policies.count;
+
+    return count == 0
+               ? 0
+               : arena_rounded(sizeof(struct route_terms) + count * sizeof(struct term));
+}
+
+size_t route_terms_count(const struct route_terms *terms)
+{
+    return terms->count;
 }
 
 /* ---- comparing ---- */
@@ -223,7 +244,7 @@ static bool depends_on_route(const struct plan *plan)
         if (plan->policy->in_flight[i].who.key == KEY_ROUTE)
             return true;
     return plan->policy->anomaly != NULL ||
-           (plan->rewrite != NULL && names_route(plan->rewrite->host)) ||
+           (plan->options->rewrite != NULL && names_route(plan->options->rewrite->host)) ||
            headers_name_route(plan->policy->request_headers,
                               plan->policy->request_header_count) ||
            headers_name_route(plan->policy->response_headers,
@@ -253,8 +274,8 @@ static struct slice service_of(const struct plan *plan)
 
 bool route_terms_cover(const struct plan *chosen, const struct plan *other)
 {
-    const struct route_terms *has = &compiled_route_of_match(chosen->match)->terms;
-    const struct route_terms *needs = &compiled_route_of_match(other->match)->terms;
+    const struct route_terms *has = compiled_route_of_match(chosen->match)->terms;
+    const struct route_terms *needs = compiled_route_of_match(other->match)->terms;
     size_t found = 0;
 
     if (!slice_equal(service_of(chosen), service_of(other)))

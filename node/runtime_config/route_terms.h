@@ -10,6 +10,7 @@
 bool route_terms_compile(struct compile *compile, struct compiled_route *route);
 /* What route_terms_compile() allocates for a typical Route. */
 size_t route_terms_expected_bytes(const struct route_spec *spec);
+size_t route_terms_count(const struct route_terms *terms);
 
 /* Whether `chosen` sends a request to the same place as `other`, and enforces all that
  * `other` would. Both are plans of Routes, for the same Listener. False when in doubt. */

@@ -9,18 +9,14 @@
 #include "node/runtime_config/runtime_config.h"
 
 struct compile;
-
-struct route_terms {
-    const struct term *items; /* in the order in which they apply */
-    size_t count;
-};
+struct route_terms;
 
 /* A compiled Route, under its name. It holds the Service handles and the health state slots
  * of its plans. */
 struct compiled_route {
     struct compiled base;
     struct health_state *health_state;
-    struct route_terms terms;
+    const struct route_terms *terms; /* see route_terms.h */
     /* `match` with reserved characters decoded; `match` itself if it has no escaped one. */
     const struct router_route *decoded;
     struct router_route match;

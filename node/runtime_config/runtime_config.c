@@ -172,6 +172,24 @@ const struct plan *runtime_config_plan(const struct runtime_config *runtime,
     return plan_found(runtime, runtime->routes.router, query, ret_allowed);
 }
 
+const struct plan_options plan_no_options;
+
+struct slice plan_path_pattern(const struct plan *plan, char *out, size_t capacity)
+{
+    if (plan->match == NULL) /* only a Listener's HTTPS redirect has paths */
+        return plan->action == PLAN_REDIRECT ? SLICE("/*") : SLICE("");
+    const struct slice path = plan->match->path;
+    if (plan->match->path_type != ROUTE_PATH_PREFIX || path.size >= capacity)
+        return path;
+    size_t size = path.size;
+    memcpy(out, path.data, size);
+    if (!slice_ends_with(path, SLICE("/")))
+        out[size++] = '/';
+    if (size < capacity)
+        out[size++] = '*';
+    return slice_of(out, size);
+}
+
 struct slice route_query_url_host(const struct route_query *query)
 {
     struct uri_host parts;
@@ -214,6 +232,7 @@ runtime_config_unrouted_filters(const struct runtime_config *runtime)
 bool router_allows_passthrough(const struct router_route *route)
 {
     return route->path_type == ROUTE_PATH_PREFIX && slice_equal(route->path, SLICE("/")) &&
-           !route->has_methods && route->conditions.header_count == 0 &&
-           route->conditions.query_count == 0 && route->plans[0].action == PLAN_PROXY;
+           !route->has_methods && route->details->conditions.header_count == 0 &&
+           route->details->conditions.query_count == 0 &&
+           route->plans[0].action == PLAN_PROXY;
 }

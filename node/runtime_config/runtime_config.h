@@ -164,10 +164,22 @@ struct plan_maintenance {
     uint64_t retry_after_s;
 };
 
+/* A response that the gateway makes itself: a fixed response or a redirect. */
+struct plan_response {
+    uint16_t status;
+    uint16_t https_port;  /* of a Listener's HTTPS redirect; else 0 */
+    uint8_t body_quoting; /* enum body_quoting */
+    uint32_t header_count;
+    const struct header_change *headers;
+    struct slice body;
+    const struct template *body_template; /* instead of `body`; NULL: it has no variables */
+    const struct template *redirect_location;
+};
+
 struct plan_fallback {
     const struct service_handle *service; /* NULL if `respond` is set */
-    const struct plan *respond;           /* status, headers and body of a fixed response */
-    struct health_slot *health_state;     /* see plan_route_health_state() */
+    const struct plan_response *respond;
+    struct health_slot *health_state; /* see plan_route_health_state() */
 };
 
 /* A route's authentication and authorization. A route with neither has no guard. */
@@ -214,42 +226,42 @@ struct plan_policy {
     struct retry_plan retry;
 };
 
-/* How to handle a request: the route's action and its effective policy. */
-struct plan {
-    struct slice route; /* name */
-    /* Identifies `route` in the workers' caches. Not 0, and never used for another name. */
-    uint64_t serial;
-    /* NULL only in the fixed response of a filter or a fallback. */
-    const struct plan_policy *policy;
-    const struct filter_chain *filters;
-    const struct router_route *match; /* NULL: the plan belongs to no Route */
-    enum plan_action action;
-    uint8_t split_by;     /* enum split_by of the schema */
-    bool any_upgrade;     /* for relayed requests, which the first gateway has checked */
-    uint8_t body_quoting; /* enum body_quoting */
-    const struct service_handle *only;     /* the single Service, if there is no split */
-    struct health_slot *only_health_state; /* see plan_route_health_state() */
-    const struct plan_split *splits;       /* one, with weight 1, for `service` */
+/* What few Routes set. The plans of a Route share it, and so do all Routes without any. */
+struct plan_options {
+    const struct plan_split *splits; /* none if the plan has `only` */
     uint32_t split_count, weight_total;
     struct bulkhead_limits bulkhead;            /* per node */
     const struct plan_rewrite *rewrite;         /* NULL: none */
     const struct plan_maintenance *maintenance; /* NULL: not in maintenance */
     const struct plan_fallback *fallback;       /* NULL: none */
+    const struct plan_response *response;       /* NULL for PLAN_PROXY */
     const struct service_handle *mirror;        /* NULL: none */
     uint32_t mirror_share;                      /* of requests, in 1/10,000 */
-    uint32_t upgrade_count;
-    const struct slice *upgrades; /* tokens that may become a tunnel */
-    uint64_t route_stat;          /* its key for anomaly detection; 0: not monitored */
-    struct slice path_pattern;    /* for traces: "/api/..." */
-    /* respond and redirect */
-    uint16_t status;
-    uint16_t https_port; /* of a Listener's HTTPS redirect; 0: another kind of plan */
-    uint32_t respond_header_count;
-    const struct header_change *respond_headers;
-    struct slice body;
-    const struct template *body_template; /* instead of `body`; NULL: it has no variables */
-    const struct template *redirect_location;
 };
+extern const struct plan_options plan_no_options;
+
+/* How to handle a request: the route's action and its effective policy. */
+struct plan {
+    struct slice route; /* name */
+    /* Identifies `route` in the workers' caches. Not 0, and never used for another name. */
+    uint64_t serial;
+    const struct plan_policy *policy;
+    const struct plan_options *options; /* never NULL */
+    const struct filter_chain *filters;
+    const struct router_route *match;      /* NULL: the plan belongs to no Route */
+    const struct service_handle *only;     /* the single Service, if there is no split */
+    struct health_slot *only_health_state; /* see plan_route_health_state() */
+    uint64_t route_stat;          /* its key for anomaly detection; 0: not monitored */
+    const struct slice *upgrades; /* tokens that may become a tunnel */
+    uint32_t upgrade_count;
+    uint8_t action;   /* enum plan_action */
+    uint8_t split_by; /* enum split_by of the schema */
+    bool any_upgrade; /* for relayed requests, which the first gateway has checked */
+};
+
+/* The pattern that names the plan's paths in traces, such as "/api/" and a star. It is in
+ * `out`, cut at `capacity`, or borrowed from the plan. Empty: the plan has none. */
+struct slice plan_path_pattern(const struct plan *plan, char *out, size_t capacity);
 
 struct health_slot *plan_find_route_health_state(const struct plan *plan,
                                                  const struct target_service *service);
@@ -334,10 +346,10 @@ struct runtime_config_relay {
 /* The host name for a URL. HTTP/1.0 without Host gets the address that it connected to. */
 struct slice route_query_url_host(const struct route_query *query);
 
-/* Returns the Location of a plan with `https_port`. Its data is NULL if the request has no
- * host or the arena is full. */
-struct slice plan_https_location(const struct plan *plan, const struct route_query *query,
-                                 struct arena *arena);
+/* Returns the Location of a response with `https_port`. Its data is NULL if the request has
+ * no host or the arena is full. */
+struct slice plan_https_location(const struct plan_response *response,
+                                 const struct route_query *query, struct arena *arena);
 
 /* Finds a header for a policy, including one that the gateway removed, such as an API
  * key. */
@@ -615,11 +627,11 @@ struct slice template_expand(const struct template *template,
 /* How values are escaped in a body, by content type, so that a client cannot inject
  * markup. */
 enum body_quoting { BODY_UNTYPED, BODY_MARKUP, BODY_JSON, BODY_PLAIN };
-/* The body of a plan that has a `body_template`, in the arena. data NULL: out of memory. */
-struct slice plan_body(const struct plan *plan, const struct template_vars *vars,
-                       struct arena *arena);
+/* Expands the `body_template` in the arena. data NULL: out of memory. */
+struct slice plan_body(const struct plan_response *response,
+                       const struct template_vars *vars, struct arena *arena);
 /* Returns the Location of a redirect. */
-struct slice plan_redirect_location(const struct plan *plan,
+struct slice plan_redirect_location(const struct plan_response *response,
                                     const struct template_vars *vars, struct arena *arena);
 /* Expands `rewrite.host`. The data is NULL if the client's values make no valid host. */
 struct slice plan_rewrite_host(const struct plan *plan, const struct template_vars *vars,

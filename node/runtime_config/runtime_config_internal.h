@@ -77,7 +77,7 @@ struct compile {
 /* The arena of the object that is being compiled. */
 static inline struct arena *compile_arena(const struct compile *compile)
 {
-    return compile->object != NULL ? &compile->object->arena : &compile->runtime->arena;
+    return compile->object != NULL ? compile->object->arena : &compile->runtime->arena;
 }
 
 void compile_warn(struct compile *compile, const char *format, ...)
@@ -177,6 +177,8 @@ enum result compile_hosts(struct compile *compile, const struct route_match *mat
                           struct router_route *route, struct error *err);
 /* Returns a new value for the `serial` of a plan. */
 uint64_t compile_plan_serial(void);
+/* What compile_plan() allocates for a typical Route. */
+size_t compile_plan_expected_bytes(const struct route_spec *spec);
 /* Compiles a route's plan without its policies, which depend on the class of listeners. */
 enum result compile_plan(struct compile *compile, const struct resource *resource,
                          const struct router_route *route, struct plan *ret_plan,

@@ -183,9 +183,9 @@ static const struct target_service *likely_service(const struct dry_run_result *
     if (plan->only != NULL || observation->service != NULL)
         return runtime_config_service_of(
             observation->runtime, plan->only != NULL ? plan->only : observation->service);
-    for (uint32_t i = 0; i < plan->split_count; i++)
-        if (plan->splits[i].weight > (best == NULL ? 0 : best->weight))
-            best = &plan->splits[i];
+    for (uint32_t i = 0; i < plan->options->split_count; i++)
+        if (plan->options->splits[i].weight > (best == NULL ? 0 : best->weight))
+            best = &plan->options->splits[i];
     return best == NULL ? NULL
                         : runtime_config_service_of(observation->runtime, best->service);
 }
@@ -359,7 +359,7 @@ static struct slice action_of(const struct dry_run_result *observation)
         return SLICE("proxy");
     return arena_printf(observation->arena, "%s %u",
                         plan->action == PLAN_RESPOND ? "respond" : "redirect",
-                        plan->status);
+                        plan->options->response->status);
 }
 
 /* Why no request gets through the Listener on this node; empty: they do. */
@@ -410,8 +410,9 @@ static struct prediction predict(const struct dry_run_result *observation,
     if (plan == NULL)
         return (struct prediction){404, SLICE("no_route"), SLICE("")};
     if (observation->is_preflight || plan->action != PLAN_PROXY)
-        return (struct prediction){observation->is_preflight ? 0 : plan->status, SLICE(""),
-                                   SLICE("")};
+        return (struct prediction){
+            observation->is_preflight ? 0 : plan->options->response->status, SLICE(""),
+            SLICE("")};
     return explain_upstream(&query, service);
 }
 

@@ -195,7 +195,7 @@ static bool predict_service(const struct upstream_query *query,
 struct prediction explain_upstream(const struct upstream_query *query,
                                    const struct target_service *service)
 {
-    const struct plan_fallback *fallback = query->plan->fallback;
+    const struct plan_fallback *fallback = query->plan->options->fallback;
     struct prediction prediction;
 
     if (service == NULL)

@@ -167,15 +167,18 @@ static void describe_route(struct description *description)
     struct json_writer *writer = &description->writer;
 
     emit_word(writer, "state",
-              plan == NULL                ? "not-served"
-              : plan->maintenance != NULL ? "maintenance"
-                                          : "served");
+              plan == NULL                         ? "not-served"
+              : plan->options->maintenance != NULL ? "maintenance"
+                                                   : "served");
     json_write_key(writer, "services");
     json_write_array(writer);
-    for (uint32_t i = 0; plan != NULL && i < plan->split_count; i++)
-        emit_route_service(description, plan, plan->splits[i].service, "primary");
-    if (plan != NULL && plan->fallback != NULL && plan->fallback->service != NULL)
-        emit_route_service(description, plan, plan->fallback->service, "fallback");
+    if (plan != NULL && plan->only != NULL)
+        emit_route_service(description, plan, plan->only, "primary");
+    for (uint32_t i = 0; plan != NULL && i < plan->options->split_count; i++)
+        emit_route_service(description, plan, plan->options->splits[i].service, "primary");
+    if (plan != NULL && plan->options->fallback != NULL &&
+        plan->options->fallback->service != NULL)
+        emit_route_service(description, plan, plan->options->fallback->service, "fallback");
     json_write_array_end(writer);
 }
 

@@ -68,7 +68,7 @@ static uint64_t split_position(struct exchange *exchange, const struct route_que
     uint64_t point;
 
     if (query == NULL && plan->split_by == SPLIT_COOKIE)
-        return rng_below(&exchange->worker->rng, plan->weight_total);
+        return rng_below(&exchange->worker->rng, plan->options->weight_total);
     switch (plan->split_by) {
     case SPLIT_CONSUMER:
         point = hash_stable(exchange->consumer.size > 0 ? exchange->consumer : client_ip);
@@ -84,18 +84,18 @@ static uint64_t split_position(struct exchange *exchange, const struct route_que
         }
         break;
     default:
-        return rng_below(&exchange->worker->rng, plan->weight_total);
+        return rng_below(&exchange->worker->rng, plan->options->weight_total);
     }
     point = hash_stable_seeded(plan->route, point);
-    return (uint64_t)((unsigned __int128)point * plan->weight_total >> 64);
+    return (uint64_t)((unsigned __int128)point * plan->options->weight_total >> 64);
 }
 
 const struct service_handle *affinity_service_by_condition(const struct plan *plan,
                                                            const struct route_query *query)
 {
-    for (uint32_t i = 0; i < plan->split_count; i++)
-        if (condition_matches(&plan->splits[i], query))
-            return plan->splits[i].service;
+    for (uint32_t i = 0; i < plan->options->split_count; i++)
+        if (condition_matches(&plan->options->splits[i], query))
+            return plan->options->splits[i].service;
     return NULL;
 }
 
@@ -115,23 +115,24 @@ const struct service_handle *affinity_service(struct exchange *exchange,
                                               struct slice client_ip)
 {
     const struct plan *plan = exchange->plan;
-    const struct plan_split *splits = plan->splits;
+    const struct plan_split *splits = plan->options->splits;
 
     if (plan->only != NULL)
         return plan->only;
     const struct service_handle *chosen = affinity_service_by_condition(plan, query);
     if (chosen != NULL)
         return chosen;
-    if (plan->weight_total == 0)
+    if (plan->options->weight_total == 0)
         return NULL;
     /* A login by NTLM or Negotiate is valid only at the service that accepted it. */
-    for (uint32_t i = 0;
-         i < plan->split_count && !list_is_empty(&exchange->downstream->peer->kept); i++)
+    for (uint32_t i = 0; i < plan->options->split_count &&
+                         !list_is_empty(&exchange->downstream->peer->kept);
+         i++)
         if (splits[i].weight > 0 && splits[i].service != NULL &&
             has_login(exchange, splits[i].service))
             return splits[i].service;
     uint64_t at = split_position(exchange, query, client_ip);
-    for (uint32_t i = 0; i < plan->split_count; i++) {
+    for (uint32_t i = 0; i < plan->options->split_count; i++) {
         if (at < splits[i].weight)
             return splits[i].service;
         at -= splits[i].weight;

@@ -189,10 +189,10 @@ struct exchange {
     const struct location_map *location; /* in the arena; NULL: none (location.h) */
     struct exchange_change *changes;
     uint32_t change_count;
-    uint32_t plain_changes;           /* without those of `body_encoder` */
-    const struct plan *reply;         /* what local_reply_plan() sends; NULL: `plan` */
-    const struct slice *reply_values; /* of its headers, then its body; expanded early */
-    uint64_t retry_after_s;           /* for the Retry-After of an error; 0: none */
+    uint32_t plain_changes;            /* without those of `body_encoder` */
+    const struct plan_response *reply; /* for local_reply_plan(); NULL: that of `plan` */
+    const struct slice *reply_values;  /* of its headers, then its body; expanded early */
+    uint64_t retry_after_s;            /* for the Retry-After of an error; 0: none */
     const char *tls_failure;    /* static: why TLS failed in the last attempt, or NULL */
     struct slice reason_detail; /* of `reason`, for the log; not owned */
     struct slice bad_request_cause; /* for the client; static, safe in JSON; or empty */

@@ -183,7 +183,7 @@ static inline enum filter_result filter_result_of(struct filter_ctx *ctx,
 /* Responds with the status, headers and body of `reply`, which must outlive the request.
  * Only for HTTP, and from FILTER_STAGE_ROUTE to FILTER_STAGE_TRAFFIC. */
 static inline enum filter_result filter_reply(struct filter_ctx *ctx,
-                                              const struct plan *reply)
+                                              const struct plan_response *reply)
 {
     if (ctx->exchange != NULL)
         ctx->exchange->reply = reply;

@@ -45,8 +45,8 @@ bool grant_keep_target(struct exchange *exchange, const struct route_query *quer
 
 static bool matches_on_head(const struct plan *plan)
 {
-    return plan->match != NULL && (plan->match->conditions.header_count > 0 ||
-                                   plan->match->conditions.query_count > 0);
+    return plan->match != NULL && (plan->match->details->conditions.header_count > 0 ||
+                                   plan->match->details->conditions.query_count > 0);
 }
 
 bool grant_keep_head(struct exchange *exchange, const struct http_message *message)

@@ -57,8 +57,8 @@ static unsigned compare_conditions(const struct exchange *exchange, struct slice
         found = ALIAS;
     for (uint32_t i = 0; i < state->aliased_count && i < MATCH_STATE_ALIASES; i++)
         found |= compare(name, *state->aliased[i]) & ALIAS;
-    for (uint32_t i = 0; route != NULL && i < route->conditions.header_count; i++)
-        found |= compare(name, route->conditions.headers[i].name) & SAME;
+    for (uint32_t i = 0; route != NULL && i < route->details->conditions.header_count; i++)
+        found |= compare(name, route->details->conditions.headers[i].name) & SAME;
     return found;
 }
 

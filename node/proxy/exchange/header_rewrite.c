@@ -183,8 +183,8 @@ static bool is_forwarding(uint8_t id)
 
 static bool writes_prefix(const struct exchange *exchange)
 {
-    return exchange->plan->rewrite != NULL &&
-           exchange->plan->rewrite->stripped_prefix.size > 0 &&
+    return exchange->plan->options->rewrite != NULL &&
+           exchange->plan->options->rewrite->stripped_prefix.size > 0 &&
            exchange->downstream->peer->listener->config->forwarded_x;
 }
 
@@ -389,8 +389,8 @@ void header_rewrite_request(struct h1_write *out, const struct exchange *exchang
     if (config->forwarded_x)
         write_forwarded_x(out, plan, downstream, message, is_trusted, reported_ip);
     if (writes_prefix(exchange)) {
-        const struct slice prefix =
-            public_url_prefix(downstream, message, plan->rewrite->stripped_prefix, arena);
+        const struct slice prefix = public_url_prefix(
+            downstream, message, plan->options->rewrite->stripped_prefix, arena);
         out->failed |= prefix.data == NULL;
         write_ours(out, plan, SLICE("x-forwarded-prefix"), prefix);
     }

@@ -43,10 +43,10 @@ bool location_prepare(struct exchange *exchange, const struct http_message *mess
     *map = (struct location_map){
         .scheme = scheme,
         .host = host,
-        .prefix =
-            public_url_prefix(downstream, message, plan->rewrite->matched_prefix, arena),
+        .prefix = public_url_prefix(downstream, message,
+                                    plan->options->rewrite->matched_prefix, arena),
         .upstream_host = arena_copy(arena, upstream_host),
-        .upstream_prefix = uri_without_final_slash(plan->rewrite->prefix),
+        .upstream_prefix = uri_without_final_slash(plan->options->rewrite->prefix),
     };
     exchange->location = map;
     return map->host.data != NULL && map->prefix.data != NULL &&

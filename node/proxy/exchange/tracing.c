@@ -323,16 +323,17 @@ void tracing_end(struct exchange *exchange)
 {
     const struct trace *trace = exchange->trace;
     const struct plan *plan = exchange->plan;
-    const struct slice none = {NULL, 0};
+    char buffer[VALUE_BYTES];
     struct json_writer writer;
 
     if (trace == NULL || !trace->is_sampled || trace->request_attributes.size == 0)
         return;
     struct slice reason = reason_text((enum reason)exchange->reason)->word;
     bool has_failed = exchange->status >= 500 || exchange->status == 499;
+    const struct slice pattern =
+        plan == NULL ? SLICE("") : plan_path_pattern(plan, buffer, sizeof buffer);
     begin_span(&writer, exchange, trace->context.span,
-               trace->has_parent ? trace->parent : NULL, SPAN_SERVER,
-               plan == NULL ? none : plan->path_pattern);
+               trace->has_parent ? trace->parent : NULL, SPAN_SERVER, pattern);
     put_times(&writer, trace, exchange->started_us);
     json_write_key(&writer, "attributes");
     json_write_array(&writer);
@@ -342,7 +343,7 @@ void tracing_end(struct exchange *exchange)
         put_failure(&writer, exchange->status, reason);
     put(&writer, "gw.request_id", exchange->request_id);
     if (plan != NULL) {
-        put(&writer, "http.route", plan->path_pattern);
+        put(&writer, "http.route", pattern);
         put(&writer, "gw.route", plan->route);
     }
     end_span(&writer, exchange->worker, has_failed);

@@ -109,7 +109,7 @@ static uint32_t count_headers(struct filter_ctx *ctx)
 
 static enum filter_result respond_to_preflight(struct filter_ctx *ctx)
 {
-    static const struct plan reply = {.action = PLAN_RESPOND, .status = 204};
+    static const struct plan_response reply = {.status = 204};
 
     return ctx->is_preflight ? filter_reply(ctx, &reply) : FILTER_CONTINUE;
 }

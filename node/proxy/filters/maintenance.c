@@ -3,12 +3,12 @@
 
 static bool is_used(const struct plan *plan)
 {
-    return plan->maintenance != NULL;
+    return plan->options->maintenance != NULL;
 }
 
 static enum filter_result on_request(struct filter_ctx *ctx)
 {
-    const struct plan_maintenance *maintenance = ctx->plan->maintenance;
+    const struct plan_maintenance *maintenance = ctx->plan->options->maintenance;
 
     if (cidr_set_has_text(maintenance->allow, ctx->vars->client_ip))
         return FILTER_CONTINUE;
@@ -18,7 +18,8 @@ static enum filter_result on_request(struct filter_ctx *ctx)
 
 static enum filter_result explain(struct filter_ctx *ctx)
 {
-    return cidr_set_has_text(ctx->plan->maintenance->allow, ctx->dry_run->client_ip)
+    return cidr_set_has_text(ctx->plan->options->maintenance->allow,
+                             ctx->dry_run->client_ip)
                ? FILTER_CONTINUE
                : filter_reject(ctx, REASON_MAINTENANCE);
 }

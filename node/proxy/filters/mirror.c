@@ -137,11 +137,11 @@ static void on_forward(struct filter_ctx *ctx)
     struct worker *worker = exchange->worker;
 
     if (exchange->upgrade.size > 0 ||
-        (plan->mirror_share < ENDPOINT_SHARE_ALL &&
-         rng_below(&worker->rng, ENDPOINT_SHARE_ALL) >= plan->mirror_share))
+        (plan->options->mirror_share < ENDPOINT_SHARE_ALL &&
+         rng_below(&worker->rng, ENDPOINT_SHARE_ALL) >= plan->options->mirror_share))
         return;
     struct worker_config_service *pinned =
-        service_cache_pin(exchange->worker_config, plan->mirror);
+        service_cache_pin(exchange->worker_config, plan->options->mirror);
     if (pinned == NULL)
         return;
     struct worker_config_service *service =
@@ -293,7 +293,7 @@ static void send_copy(struct filter_ctx *ctx)
 
 static bool is_used(const struct plan *plan)
 {
-    return plan->mirror != NULL;
+    return plan->options->mirror != NULL;
 }
 
 const struct filter_type mirror_filter = {

@@ -92,7 +92,7 @@ static struct bulkhead_limits limits_of(const struct exchange *exchange,
 {
     *ret_kind = LIMIT_KIND_ROUTE_BULKHEAD;
     if (exchange->bulkhead_count == 0)
-        return exchange->plan->bulkhead;
+        return exchange->plan->options->bulkhead;
     struct bulkhead_limits limits =
         limits_of_service(exchange->service, exchange->tier, ret_kind);
     const struct target_service *target = exchange->service->target;

@@ -170,7 +170,7 @@ static enum reason write_head(struct exchange *exchange, const struct http_messa
     struct arena *arena = &exchange->arena;
     struct slice target = plan_rewrite_target(plan, vars, arena);
     struct slice host = message->host;
-    if (plan->rewrite != NULL && plan->rewrite->host != NULL) {
+    if (plan->options->rewrite != NULL && plan->options->rewrite->host != NULL) {
         host = plan_rewrite_host(plan, vars, arena);
         if (host.data == NULL)
             return bad_request(exchange,
@@ -179,7 +179,7 @@ static enum reason write_head(struct exchange *exchange, const struct http_messa
     if (target.data == NULL)
         return bad_request(exchange,
                            SLICE("the route rewrites this request to an invalid path"));
-    if (plan->rewrite != NULL && plan->rewrite->rewrites_location &&
+    if (plan->options->rewrite != NULL && plan->options->rewrite->rewrites_location &&
         !location_prepare(exchange, message, host))
         return REASON_OVERLOADED;
     h1_write_init(&out, exchange->worker->head, WORKER_HEAD_BYTES);

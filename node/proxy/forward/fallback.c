@@ -10,12 +10,12 @@
 
 bool fallback_prepare(struct exchange *exchange, const struct template_vars *vars)
 {
-    const struct plan_fallback *fallback = exchange->plan->fallback;
+    const struct plan_fallback *fallback = exchange->plan->options->fallback;
 
     if (fallback == NULL || fallback->respond == NULL)
         return true;
-    const struct plan *respond = fallback->respond;
-    const uint32_t count = respond->respond_header_count;
+    const struct plan_response *respond = fallback->respond;
+    const uint32_t count = respond->header_count;
     if (count == 0 && respond->body_template == NULL)
         return true;
     struct slice *values = arena_alloc(&exchange->arena, (count + 1) * sizeof *values);
@@ -26,7 +26,7 @@ bool fallback_prepare(struct exchange *exchange, const struct template_vars *var
         return false;
     for (uint32_t i = 0; i < count; i++) {
         struct slice value =
-            template_expand(respond->respond_headers[i].value, vars, &exchange->arena);
+            template_expand(respond->headers[i].value, vars, &exchange->arena);
         if (value.data == NULL)
             return false;
         /* The template may have returned a slice of the read buffer. */
@@ -58,7 +58,7 @@ void fallback_change(struct exchange *exchange, struct worker_config_service *se
 
 bool fallback_take(struct exchange *exchange, enum reason reason)
 {
-    const struct plan_fallback *fallback = exchange->plan->fallback;
+    const struct plan_fallback *fallback = exchange->plan->options->fallback;
 
     if (fallback == NULL || exchange->is_fallback ||
         (exchange->is_raw &&

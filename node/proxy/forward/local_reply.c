@@ -327,33 +327,34 @@ void local_reply_malformed(struct downstream *downstream, unsigned status,
 
 void local_reply_plan(struct exchange *exchange, const struct template_vars *vars)
 {
-    const struct plan *plan = exchange->reply != NULL ? exchange->reply : exchange->plan;
+    const struct plan_response *response =
+        exchange->reply != NULL ? exchange->reply : exchange->plan->options->response;
     struct worker *worker = exchange->worker;
     struct h1_write out;
-    bool has_body = plan->status != 204 && plan->status != 304;
-    const struct slice body = plan->body_template == NULL ? plan->body
+    bool has_body = response->status != 204 && response->status != 304;
+    const struct slice body = response->body_template == NULL ? response->body
                               : vars == NULL
-                                  ? exchange->reply_values[plan->respond_header_count]
-                                  : plan_body(plan, vars, &exchange->arena);
+                                  ? exchange->reply_values[response->header_count]
+                                  : plan_body(response, vars, &exchange->arena);
 
-    if (plan->body_template != NULL && body.data == NULL) {
+    if (response->body_template != NULL && body.data == NULL) {
         local_reply_problem(exchange, REASON_OVERLOADED, 0);
         return;
     }
-    exchange->status = plan->status;
+    exchange->status = response->status;
     h1_write_init(&out, worker->head, WORKER_HEAD_BYTES);
-    h1_write_status_line(&out, plan->status, (struct slice){NULL, 0});
-    if (plan->redirect_location != NULL)
+    h1_write_status_line(&out, response->status, (struct slice){NULL, 0});
+    if (response->redirect_location != NULL)
         h1_write_header_checked(&out, SLICE("location"),
-                                plan_redirect_location(plan, vars, &exchange->arena));
-    if (plan->https_port != 0 && vars != NULL) {
+                                plan_redirect_location(response, vars, &exchange->arena));
+    if (response->https_port != 0 && vars != NULL) {
         const struct slice location =
-            plan_https_location(plan, vars->query, &exchange->arena);
+            plan_https_location(response, vars->query, &exchange->arena);
         out.failed |= location.data == NULL;
         h1_write_header_checked(&out, SLICE("location"), location);
     }
-    for (uint32_t i = 0; i < plan->respond_header_count; i++) {
-        const struct header_change *change = &plan->respond_headers[i];
+    for (uint32_t i = 0; i < response->header_count; i++) {
+        const struct header_change *change = &response->headers[i];
         if (change->value != NULL &&
             !header_rewrite_is_changed(exchange, change->name, false))
             h1_write_header_checked(

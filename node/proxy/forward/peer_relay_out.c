@@ -156,7 +156,7 @@ bool peer_relay_out_read_response(struct exchange *exchange,
         return true;
     }
     if ((message->status != 503 && !exchange->is_grpc) || !exchange->held_is_all ||
-        exchange->plan->fallback == NULL || exchange->is_fallback)
+        exchange->plan->options->fallback == NULL || exchange->is_fallback)
         return false;
     attempt_cancel(exchange);
     return fallback_take(exchange, reason);

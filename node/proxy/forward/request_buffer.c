@@ -11,7 +11,7 @@
 
 bool request_buffer_is_wanted(const struct exchange *exchange)
 {
-    const struct plan_fallback *fallback = exchange->plan->fallback;
+    const struct plan_fallback *fallback = exchange->plan->options->fallback;
 
     /* A gRPC stream may need a response before it ends. */
     if (exchange->body_done || exchange->is_grpc)

@@ -1,33 +1,54 @@
 /* There can be hundreds of thousands of objects, so an arena's first block has exactly the
- * expected size, and later blocks are small. */
+ * expected size, and later blocks are small. A simple Route needs no arena at all. */
 #include "node/runtime_config/objects/compiled.h"
 
 #include "model/catalog/resource.h"
 #include "node/runtime_config/router/pattern.h"
+
+#include <stdlib.h>
 
 #define BLOCK_BYTES 256u
 
 void *compiled_new(enum compiled_type type, struct slice key,
                    const struct resource *resource, size_t size, size_t extra_bytes)
 {
-    struct arena arena;
+    const bool is_key_borrowed = resource != NULL && key.data == resource->name.data;
+    struct compiled *object = calloc(1, size + (is_key_borrowed ? 0 : key.size + 1));
+    struct arena *arena = malloc(sizeof *arena);
 
-    arena_init(&arena, BLOCK_BYTES, 0);
-    if (!arena_reserve(&arena,
-                       arena_rounded(size) + arena_rounded(key.size + 1) + extra_bytes))
+    if (arena != NULL)
+        arena_init(arena, BLOCK_BYTES, 0);
+    if (object == NULL || arena == NULL ||
+        (extra_bytes > 0 && !arena_reserve(arena, extra_bytes))) {
+        free(object);
+        free(arena);
         return NULL;
-    struct compiled *object = arena_zalloc(&arena, size);
-    cow_item_init(&object->item, arena_copy(&arena, key), compiled_free);
+    }
+    if (!is_key_borrowed)
+        key.data = memcpy((char *)object + size, key.data, key.size);
+    cow_item_init(&object->item, key, compiled_free);
     object->arena = arena;
     object->resource = resource == NULL ? NULL : resource_ref(resource);
     object->type = (uint8_t)type;
     return object;
 }
 
+static void free_arena(struct compiled *object)
+{
+    arena_deinit(object->arena);
+    free(object->arena);
+    object->arena = NULL;
+}
+
+void compiled_finish(struct compiled *object)
+{
+    if (object->arena->used == 0)
+        free_arena(object);
+}
+
 void compiled_free(struct cow_item *item)
 {
     struct compiled *object = compiled_of(item);
-    struct arena arena = object->arena;
 
     for (struct attachment *at = object->attachments; at != NULL; at = at->next) {
         if (at->type == ATTACHED_OBJECT)
@@ -38,7 +59,8 @@ void compiled_free(struct cow_item *item)
             pattern_free(at->pattern);
     }
     resource_unref(object->resource);
-    arena_deinit(&arena);
+    free_arena(object);
+    free(object);
 }
 
 void compiled_unref(struct compiled *object)
@@ -49,7 +71,9 @@ void compiled_unref(struct compiled *object)
 
 struct attachment *compiled_attach(struct compiled *object, enum attachment_type type)
 {
-    struct attachment *attachment = arena_alloc(&object->arena, sizeof *attachment);
+    struct attachment *attachment = object->attachments == NULL
+                                        ? &object->first_attachment
+                                        : arena_alloc(object->arena, sizeof *attachment);
 
     if (attachment == NULL)
         return NULL;

@@ -47,11 +47,12 @@ struct attachment {
 
 struct compiled {
     struct cow_item item;
-    struct arena arena; /* holds the object itself */
+    struct arena *arena; /* owned; NULL: see compiled_finish() */
     const struct resource
         *resource; /* a reference, so the object may borrow from it; or NULL */
-    struct attachment *attachments; /* newest first */
-    uint8_t type;                   /* enum compiled_type */
+    struct attachment *attachments;     /* newest first */
+    struct attachment first_attachment; /* storage: most objects have exactly one */
+    uint8_t type;                       /* enum compiled_type */
 };
 
 /* An effective policy, a section or a file: compiled once for all that use it. */
@@ -71,10 +72,12 @@ static inline const void *compiled_value(const struct compiled *object)
 }
 
 /* Returns a zeroed structure of `size` bytes that starts with a struct compiled, with one
- * reference. It copies `key`. Its first `extra_bytes` of allocations need no further
- * malloc(). NULL: out of memory. */
+ * reference. It copies `key`, unless that is the name of `resource`. The first block of its
+ * arena has `extra_bytes`, if that is not 0. NULL: out of memory. */
 void *compiled_new(enum compiled_type type, struct slice key,
                    const struct resource *resource, size_t size, size_t extra_bytes);
+/* Frees the arena if it is empty. Nothing may be added to the object afterwards. */
+void compiled_finish(struct compiled *object);
 /* The `free` of its item, for types that replace that hook to release more. */
 void compiled_free(struct cow_item *item);
 void compiled_unref(struct compiled *object);

@@ -68,14 +68,23 @@ static struct route_index_entry *own_entry(struct route_index *index, unsigned k
     entry->generation = index->generation;
     if (object != NULL)
         entry->object = compiled_of(cow_item_ref(&object->item));
-    if (old != NULL)
+    if (old != NULL) {
         cow_map_share(&old->users, &entry->users);
+        entry->unlisted_count = old->unlisted_count;
+    }
     if (!cow_map_put(&index->entries[kind], &entry->item)) {
         entry_free(&entry->item);
         return NULL;
     }
     cow_release(&entry->item.references); /* the map has the other one */
     return entry;
+}
+
+static bool remove_if_unused(struct route_index *index, unsigned kind, struct slice key,
+                             const struct route_index_entry *entry)
+{
+    return entry->users.count + entry->unlisted_count > 0 ||
+           cow_map_remove(&index->entries[kind], key);
 }
 
 static bool set_user(struct route_index *index, unsigned kind, struct slice key,
@@ -88,7 +97,7 @@ static bool set_user(struct route_index *index, unsigned kind, struct slice key,
     if (is_user)
         return cow_map_put(&entry->users, &user->item);
     return cow_map_remove(&entry->users, user->item.key) &&
-           (entry->users.count > 0 || cow_map_remove(&index->entries[kind], key));
+           remove_if_unused(index, kind, key, entry);
 }
 
 bool route_index_set_user(struct route_index *index, unsigned kind, struct slice key,
@@ -97,13 +106,38 @@ bool route_index_set_user(struct route_index *index, unsigned kind, struct slice
     return set_user(index, kind, key, NULL, user, is_user);
 }
 
+/* Only a file can make a shared object stale while its users' resources stay the same. */
+static bool depends_on_file(const struct compiled *object)
+{
+    for (const struct attachment *at = object->attachments; at != NULL; at = at->next)
+        if (at->type == ATTACHED_OBJECT && depends_on_file(at->object))
+            return true;
+    return object->type == COMPILED_FILE;
+}
+
+static bool count_user(struct route_index *index, struct compiled *shared, bool is_user)
+{
+    struct route_index_entry *entry =
+        own_entry(index, INDEX_SHARED, shared->item.key, shared);
+
+    if (entry == NULL)
+        return false;
+    if (is_user)
+        entry->unlisted_count++;
+    else
+        entry->unlisted_count--;
+    return remove_if_unused(index, INDEX_SHARED, shared->item.key, entry);
+}
+
 static bool link_shared(struct route_index *index, struct compiled *shared,
                         struct compiled *user, bool is_linked)
 {
     const unsigned kind = shared->type == COMPILED_FILE ? INDEX_FILE : INDEX_SHARED;
     const bool was_used = find_entry(index, kind, shared->item.key) != NULL;
 
-    if (!set_user(index, kind, shared->item.key, shared, user, is_linked))
+    if (!(depends_on_file(shared)
+              ? set_user(index, kind, shared->item.key, shared, user, is_linked)
+              : count_user(index, shared, is_linked)))
         return false;
     return was_used == (find_entry(index, kind, shared->item.key) != NULL) ||
            route_index_link(index, shared, is_linked);

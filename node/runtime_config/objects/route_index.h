@@ -34,6 +34,7 @@ struct route_index_entry {
     struct cow_item item;
     uint64_t generation;     /* of the only index that may change this entry in place */
     struct cow_map users;    /* struct compiled */
+    size_t unlisted_count;   /* further users: see route_index_link() */
     struct compiled *object; /* a reference; NULL: the subject is a name */
     char key[];
 };
@@ -62,8 +63,9 @@ const struct cow_map *route_index_users(const struct route_index *index, unsigne
 bool route_index_set_user(struct route_index *index, unsigned kind, struct slice key,
                           struct compiled *user, bool is_user);
 /* Adds an object's attachments to the index, or removes them.
- * A shared object enters the index with its first user and leaves with its last. False: out
- * of memory. */
+ * A shared object enters the index with its first user and leaves with its last. Its users
+ * are listed if it depends on a file, and else only counted, so each must be added and
+ * removed exactly once. False: out of memory. */
 bool route_index_link(struct route_index *index, struct compiled *object, bool is_linked);
 
 #endif

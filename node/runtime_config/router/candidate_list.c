@@ -11,10 +11,10 @@ int candidate_rank_compare(const struct candidate *a, const struct candidate *b)
         return a->priority > b->priority ? -1 : 1;
     if (a->route->has_methods != b->route->has_methods)
         return a->route->has_methods ? -1 : 1;
-    const uint32_t a_count =
-        a->route->conditions.header_count + a->route->conditions.query_count;
-    const uint32_t b_count =
-        b->route->conditions.header_count + b->route->conditions.query_count;
+    const uint32_t a_count = a->route->details->conditions.header_count +
+                             a->route->details->conditions.query_count;
+    const uint32_t b_count = b->route->details->conditions.header_count +
+                             b->route->details->conditions.query_count;
     return (a_count < b_count) - (a_count > b_count);
 }
 

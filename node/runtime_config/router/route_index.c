@@ -95,7 +95,7 @@ static bool add_condition_keys(struct keys *keys, char type,
 /* In the order in which the search checks them. */
 static void find_keys(const struct router_route *route, struct keys *keys)
 {
-    const struct conditions_of_route *conditions = &route->conditions;
+    const struct conditions_of_route *conditions = &route->details->conditions;
     struct regex_literals literals;
 
     keys->count = 0;
@@ -153,8 +153,8 @@ static bool count_header_names(struct route_index *index, const struct router_ro
 {
     struct key spelling, cgi_name;
 
-    for (uint32_t i = 0; i < route->conditions.header_count; i++) {
-        const struct slice name = route->conditions.headers[i].name;
+    for (uint32_t i = 0; i < route->details->conditions.header_count; i++) {
+        const struct slice name = route->details->conditions.headers[i].name;
         index->header_sizes |= UINT64_C(1) << name.size % 64;
         key_start(&spelling, KEY_SPELLING, name);
         key_start(&cgi_name, KEY_CGI_NAME, name);
@@ -178,7 +178,7 @@ bool route_index_change(struct route_index *index, const struct candidate *candi
                      : candidate_list_has(routes_of(index, key), candidate))
             chosen = key;
     }
-    index->has_query_keys |= candidate->route->conditions.query_count > 0;
+    index->has_query_keys |= candidate->route->details->conditions.query_count > 0;
     return candidate_list_change(&index->all, candidate, is_added) &&
            count_header_names(index, candidate->route, is_added) &&
            (chosen == NULL ? candidate_list_change(&index->unkeyed, candidate, is_added)

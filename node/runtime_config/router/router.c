@@ -11,6 +11,8 @@
 #include "node/runtime_config/router/radix.h"
 #include "node/runtime_config/router/route_index.h"
 
+const struct route_details router_no_details;
+
 struct search {
     const struct route_query *query;
     uint32_t method; /* its bit */
@@ -48,8 +50,9 @@ bool router_method_matches(const struct router_route *route,
         return false;
     if (method != HTTP_METHOD_OTHER || !route->has_methods)
         return true;
-    for (uint32_t i = 0; i < route->other_method_count; i++)
-        if (slice_equal_nocase(route->other_methods[i], query->message->method_name))
+    for (uint32_t i = 0; i < route->details->other_method_count; i++)
+        if (slice_equal_nocase(route->details->other_methods[i],
+                               query->message->method_name))
             return true;
     return false;
 }
@@ -65,7 +68,7 @@ static inline bool candidate_matches(struct search *search,
             search->allowed |= candidate->methods;
         return takes_method;
     }
-    if (!conditions_hold(&candidate->route->conditions, search->query, &miss))
+    if (!conditions_hold(&candidate->route->details->conditions, search->query, &miss))
         return false;
     if (takes_method && router_method_matches(candidate->route, search->query))
         return true;
@@ -84,7 +87,7 @@ static inline void accept_candidate(struct search *search,
 static bool matches_as_written(const struct search *search,
                                const struct candidate *candidate)
 {
-    const struct pattern *written = candidate->route->spelling.written_pattern;
+    const struct pattern *written = candidate->route->details->spelling.written_pattern;
 
     return !candidate->is_respelled &&
            (written == NULL ||
@@ -96,7 +99,7 @@ static bool matches_as_written(const struct search *search,
 static bool loses_tie(struct search *search, const struct candidate *candidate,
                       const struct route_cursor *cursor)
 {
-    const struct route_spelling *spelling = &candidate->route->spelling;
+    const struct route_spelling *spelling = &candidate->route->details->spelling;
     const struct candidate *other;
 
     if (!candidate->is_respelled && spelling->written_pattern == NULL)
@@ -104,7 +107,8 @@ static bool loses_tie(struct search *search, const struct candidate *candidate,
     struct route_cursor later = *cursor;
     while ((other = route_cursor_next(&later)) != NULL &&
            candidate_rank_compare(candidate, other) == 0)
-        if (slice_equal(spelling->normal_regex, other->route->spelling.normal_regex) &&
+        if (slice_equal(spelling->normal_regex,
+                        other->route->details->spelling.normal_regex) &&
             candidate_matches(search, other) && matches_as_written(search, other))
             return !matches_as_written(search, candidate);
     return false;

@@ -29,6 +29,15 @@ struct route_spelling {
     bool is_respelled;                     /* its path or prefix */
 };
 
+/* The parts of a match that few routes have. */
+struct route_details {
+    const struct slice *other_methods; /* those that have no bit of their own */
+    uint32_t other_method_count;
+    struct conditions_of_route conditions;
+    struct route_spelling spelling;
+};
+extern const struct route_details router_no_details;
+
 /* A route as the router needs it; outlives the router. */
 struct router_route {
     struct slice name;
@@ -42,11 +51,8 @@ struct router_route {
     uint32_t methods;    /* bits of enum http_method; all when none were given */
     struct slice path;   /* exact or prefix; text of the regex */
     const struct pattern *pattern;
-    const struct slice *other_methods; /* those that have no bit of their own */
-    uint32_t other_method_count;
-    struct conditions_of_route conditions;
-    const struct plan *plans; /* one for each class of listeners */
-    struct route_spelling spelling;
+    const struct route_details *details; /* never NULL */
+    const struct plan *plans;            /* one for each class of listeners */
 };
 
 struct router;

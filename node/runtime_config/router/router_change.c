@@ -157,7 +157,7 @@ static uint32_t count_labels(struct slice suffix) /* ".a.b": 2 */
 static bool change_route(struct router *router, const struct router_route *route,
                          bool is_added)
 {
-    const struct route_spelling *spelling = &route->spelling;
+    const struct route_spelling *spelling = &route->details->spelling;
     struct candidate candidate = {.route = route,
                                   .plans = route->plans,
                                   .methods = route->methods,

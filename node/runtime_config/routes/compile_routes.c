@@ -5,6 +5,10 @@
 
 #include <stdlib.h>
 
+/* A large change affects this many Routes, plus this fraction of all. */
+#define LARGE_CHANGE_MIN     500
+#define LARGE_CHANGE_DIVISOR 16
+
 void routes_deinit(struct routes *routes)
 {
     router_unref(routes->router);
@@ -26,7 +30,7 @@ enum result compile_filters(struct compile *compile, const struct plan *plan,
                                      .plan = plan,
                                      .effective = effective,
                                      .shared = chains->value,
-                                     .shared_arena = &chains->base.arena};
+                                     .shared_arena = chains->base.arena};
 
     if (compile->options->compile_filters == NULL)
         return GW_OK;
@@ -98,19 +102,42 @@ static bool unlink_changed(struct compile *compile)
                             state->previous->listener_object, false);
 }
 
-static enum result rebuild_route(struct compile *compile, const struct resource *resource,
-                                 struct error *err)
+static enum result rebuild_route(struct compile *compile, struct slice name,
+                                 struct compiled_route **ret_route, struct error *err)
 {
-    struct compiled_route *route;
+    const struct resource *resource = catalog_get(compile->catalog, KIND_ROUTE, name);
 
+    if (resource == NULL)
+        return GW_OK;
     arena_reset(&compile->scratch);
-    compile->subject =
-        arena_printf(&compile->scratch, "Route/%.*s", SLICE_ARG(resource->name));
-    if (compile_route(compile, resource, &route, err) != GW_OK)
+    compile->subject = arena_printf(&compile->scratch, "Route/%.*s", SLICE_ARG(name));
+    if (compile_route(compile, resource, ret_route, err) != GW_OK)
         return error_wrap(err, "%.*s", SLICE_ARG(compile->subject));
-    const bool is_linked = link_route(compile, route, compile->runtime->class_count, true);
-    compiled_unref(&route->base);
-    return is_linked ? GW_OK : error_set(err, GW_NO_MEMORY, "compile routes");
+    return GW_OK;
+}
+
+/* The Routes are linked last. A large change copies most nodes of the maps, and the next
+ * one frees them. Between the Routes, they would leave holes that cannot be trimmed. */
+static enum result rebuild_routes(struct compile *compile, struct error *err)
+{
+    struct routes_compile *state = compile->routes;
+    struct compiled_route **rebuilt =
+        arena_zalloc(&state->arena, state->name_count * sizeof(struct compiled_route *));
+    enum result result = GW_OK;
+
+    if (rebuilt == NULL)
+        return error_set(err, GW_NO_MEMORY, "compile routes");
+    for (size_t i = 0; result == GW_OK && i < state->name_count; i++)
+        result = rebuild_route(compile, state->names[i], &rebuilt[i], err);
+    for (size_t i = 0; i < state->name_count; i++) {
+        if (rebuilt[i] == NULL)
+            continue;
+        if (result == GW_OK &&
+            !link_route(compile, rebuilt[i], compile->runtime->class_count, true))
+            result = error_set(err, GW_NO_MEMORY, "compile routes");
+        compiled_unref(&rebuilt[i]->base);
+    }
+    return result;
 }
 
 /* ---- the routers ---- */
@@ -187,12 +214,23 @@ static bool has_passthrough_listener(const struct runtime_config *runtime)
     return false;
 }
 
+/* Such a change would copy most parts of a router. The others would be scattered over the
+ * memory of the old version, and keep its pages resident. */
+static bool is_large_change(const struct compile *compile)
+{
+    const size_t route_count = compile->runtime->routes.by_name.count;
+
+    return compile->routes->is_all_changed ||
+           compile->routes->name_count >=
+               LARGE_CHANGE_MIN + route_count / LARGE_CHANGE_DIVISOR;
+}
+
 static bool derive_routers(const struct compile *compile)
 {
     static const struct routes none;
     struct routes *routes = &compile->runtime->routes;
     const struct routes *before =
-        compile->routes->is_all_changed ? &none : compile->routes->previous;
+        is_large_change(compile) ? &none : compile->routes->previous;
 
     /* A route for "/a%3Ab" must also be found for "/a:b", which is the same path to a
      * server that decodes. Most configurations have no such route and need no second
@@ -234,17 +272,10 @@ static bool inherit(struct compile *compile)
 
 static enum result derive(struct compile *compile, struct error *err)
 {
-    const struct routes_compile *state = compile->routes;
-
     if (!inherit(compile) || !route_changes_find(compile) || !unlink_changed(compile))
         return error_set(err, GW_NO_MEMORY, "compile routes");
-    for (size_t i = 0; i < state->name_count; i++) {
-        const struct resource *resource =
-            catalog_get(compile->catalog, KIND_ROUTE, state->names[i]);
-        if (resource != NULL && rebuild_route(compile, resource, err) != GW_OK)
-            return err->code;
-    }
-    if (compile_listener_plans(compile, err) != GW_OK ||
+    if (rebuild_routes(compile, err) != GW_OK ||
+        compile_listener_plans(compile, err) != GW_OK ||
         compile_filters(compile, NULL, NULL, &compile->runtime->unrouted_filters, err) !=
             GW_OK)
         return err->code;

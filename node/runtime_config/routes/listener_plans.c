@@ -7,7 +7,8 @@ static enum result begin_plan(struct compile *compile, const struct resource *li
                               struct error *err)
 {
     *ret_plan = (struct plan){.route = arena_copy(compile_arena(compile), compile->subject),
-                              .serial = compile_plan_serial()};
+                              .serial = compile_plan_serial(),
+                              .options = &plan_no_options};
     if (ret_plan->route.size == 0)
         return error_set(err, GW_NO_MEMORY, "compile listener");
     return shared_policy_attach(compile, listener, NULL, ret_effective, ret_plan, err);
@@ -18,25 +19,18 @@ static enum result compile_tcp(struct compile *compile, const struct resource *r
 {
     struct routes *routes = &compile->runtime->routes;
     struct plan *plan = &routes->listener_plans[routes->listener_plan_count++];
-    struct plan_split *split = arena_zalloc(compile_arena(compile), sizeof *split);
     struct effective effective;
 
-    if (split == NULL)
-        return error_set(err, GW_NO_MEMORY, "compile listener");
     if (begin_plan(compile, resource, &effective, plan, err) != GW_OK)
         return err->code;
     if (plan->policy->auth != NULL)
         compile_warn(compile, "auth, authorize: a TCP connection has no credentials, so "
                               "all connections are rejected");
     /* The plan belongs to one runtime config, which holds the handle. */
-    split->service = compile_service_handle(compile, resource->listener->service);
-    split->weight = 1;
-    if (split->service == NULL)
+    plan->only = compile_service_handle(compile, resource->listener->service);
+    if (plan->only == NULL)
         return error_set(err, GW_INVALID, "Service '%.*s' is not defined",
                          SLICE_ARG(resource->listener->service));
-    plan->only = split->service;
-    plan->splits = split;
-    plan->split_count = plan->weight_total = 1;
     listener->tcp = plan;
     return compile_filters(compile, plan, &effective, &plan->filters, err);
 }
@@ -62,7 +56,6 @@ static enum result compile_redirects(struct compile *compile,
     policy->auth = NULL;
     policy->anomaly = NULL; /* it applies to Routes only */
     base.policy = policy;
-    base.path_pattern = SLICE("/*");
     if (compile_filters(compile, &base, &effective, &base.filters, err) != GW_OK)
         return err->code;
     return https_redirect_compile(compile, resource->listener, &base, listener, err);

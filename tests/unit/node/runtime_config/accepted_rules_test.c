@@ -201,7 +201,7 @@ static bool has_effect(const struct example *example, const struct runtime_confi
         return slice_equal(plan_rewrite_target(plan, &vars, arena),
                            SLICE("/ne%C3%BC/tail"));
     case REDIRECT:
-        return slice_equal(plan_redirect_location(plan, &vars, arena),
+        return slice_equal(plan_redirect_location(plan->options->response, &vars, arena),
                            SLICE("http://[::1]/ne%C3%BC/tail"));
     default:
         return true;

@@ -181,12 +181,12 @@ static void calls_find_their_plans(void **state)
 
     assert_text(plan->route, "hello");
     assert_int_equal(plan->action, PLAN_PROXY);
-    assert_int_equal(plan->split_count, 2);
-    assert_int_equal(plan->weight_total, 100);
-    assert_text(plan->splits[0].service->name, "hello");
-    assert_text(plan->splits[1].when->header, "x-canary");
-    assert_text(plan->splits[1].when->exact, "1");
-    assert_false(plan->splits[1].when->is_present_enough);
+    assert_int_equal(plan->options->split_count, 2);
+    assert_int_equal(plan->options->weight_total, 100);
+    assert_text(plan->options->splits[0].service->name, "hello");
+    assert_text(plan->options->splits[1].when->header, "x-canary");
+    assert_text(plan->options->splits[1].when->exact, "1");
+    assert_false(plan->options->splits[1].when->is_present_enough);
     assert_text(plan_of(w, "http", "demo.example", "/hello/loud/x")->route, "loud");
     assert_text(plan_of(w, "http", "b.example", "/api/x")->route, "api");
     assert_text(plan_of(w, "http", "a.example", "/api/x")->route, "api");
@@ -199,6 +199,27 @@ static void calls_find_their_plans(void **state)
     w->message.method = HTTP_METHOD_POST;
     assert_null(runtime_config_plan(w->runtime, &query, &allowed));
     assert_int_equal(allowed, 1u << HTTP_METHOD_GET | 1u << HTTP_METHOD_HEAD);
+}
+
+static void assert_pattern(struct world *w, const char *route, size_t capacity,
+                           const char *wanted)
+{
+    const struct plan *plan =
+        runtime_config_route_plan(w->runtime, slice_from_string(route));
+
+    assert_text(plan_path_pattern(plan, arena_alloc(&w->arena, capacity), capacity),
+                wanted);
+}
+
+static void a_path_pattern_marks_a_prefix_with_a_star(void **state)
+{
+    struct world *w = *state;
+
+    assert_pattern(w, "api", 64, "/api/*");
+    assert_pattern(w, "api", 5, "/api/");
+    assert_pattern(w, "api", 4, "/api");
+    assert_pattern(w, "old", 64, "/old");
+    assert_pattern(w, "regex", 64, "^/user/([a-z]+)/([0-9]+)$");
 }
 
 static void policies_are_those_of_route_and_listener(void **state)
@@ -470,7 +491,7 @@ static struct slice location(struct world *w, const struct plan *plan,
 {
     struct template_vars vars = {
         .runtime = w->runtime, .plan = plan, .query = query, .scheme = SLICE("http")};
-    return plan_redirect_location(plan, &vars, &w->arena);
+    return plan_redirect_location(plan->options->response, &vars, &w->arena);
 }
 
 static void templates_are_expanded(void **state)
@@ -487,9 +508,9 @@ static void templates_are_expanded(void **state)
 
     plan = plan_of(w, "http", "x", "/caf%C3%A9");
     assert_int_equal(plan->action, PLAN_RESPOND);
-    assert_int_equal(plan->status, 418);
-    assert_text(plan->body, "short and stout");
-    assert_text(expand(w, plan, &query, plan->respond_headers[0].value), "eu/a");
+    assert_int_equal(plan->options->response->status, 418);
+    assert_text(plan->options->response->body, "short and stout");
+    assert_text(expand(w, plan, &query, plan->options->response->headers[0].value), "eu/a");
 }
 
 static void redirects_keep_what_they_do_not_change(void **state)
@@ -500,12 +521,12 @@ static void redirects_keep_what_they_do_not_change(void **state)
 
     w->message.host = SLICE("X.example:8080");
     assert_int_equal(plan->action, PLAN_REDIRECT);
-    assert_int_equal(plan->status, 308);
+    assert_int_equal(plan->options->response->status, 308);
     query.query = SLICE("a=1");
     assert_text(location(w, plan, &query), "https://x.example/new/x.example?a=1");
     query = ask(w, "http", "x.example", "/moved/to");
     plan = plan_of(w, "http", "x.example", "/moved/to");
-    assert_int_equal(plan->status, 302);
+    assert_int_equal(plan->options->response->status, 302);
     assert_text(location(w, plan, &query), "http://x.example:8080/moved/to");
     w->message.host = SLICE("[::1]");
     query.host = SLICE("[::1]");
@@ -597,7 +618,7 @@ static void targets_are_rewritten(void **state)
     assert_text(rewritten(plan, SLICE("/api"), SLICE("q"), &vars, arena), "/v2?q");
     assert_text(rewritten(plan, SLICE("/api/"), SLICE(""), &vars, arena), "/v2/?");
     message_add(&w->message, SLICE("x-tenant"), SLICE("acme"));
-    assert_text(template_expand(plan->rewrite->host, &vars, arena), "acme.inner");
+    assert_text(template_expand(plan->options->rewrite->host, &vars, arena), "acme.inner");
 
     plan = plan_of(w, "http", "x", "/user/ann/12");
     vars.plan = plan;
@@ -859,6 +880,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(calls_find_their_plans),
+        TEST(a_path_pattern_marks_a_prefix_with_a_star),
         TEST(policies_are_those_of_route_and_listener),
         cmocka_unit_test(what_dns_found_stands_beside_what_is_configured),
         cmocka_unit_test(srv_priorities_are_tiers_and_weights_multiply),

@@ -8,6 +8,7 @@
 #include "base/hash.h"
 #include "node/runtime_config/lookup.h"
 #include "node/runtime_config/missing_keys.h"
+#include "node/runtime_config/route_terms.h"
 #include "node/runtime_config/runtime_config_internal.h"
 
 #define NUMBER(value) buffer_printf(out, " %s=%llu", #value, (unsigned long long)(value))
@@ -157,30 +158,35 @@ static void dump_use(struct buffer *out, const struct runtime_config *runtime,
 static void dump_plan(struct buffer *out, const struct runtime_config *runtime,
                       const struct plan *plan)
 {
+    const struct plan_response *response = plan->options->response;
+    char pattern[256];
+
     TEXT(plan->route);
-    TEXT(plan->path_pattern);
-    TEXT(plan->body);
-    if (plan->rewrite != NULL)
-        dump_template(out, plan->rewrite->host);
+    TEXT(plan_path_pattern(plan, pattern, sizeof pattern));
+    if (plan->options->rewrite != NULL)
+        dump_template(out, plan->options->rewrite->host);
     NUMBER(plan->action);
-    NUMBER(plan->status);
-    NUMBER(plan->https_port);
+    if (response != NULL) {
+        TEXT(response->body);
+        NUMBER(response->status);
+        NUMBER(response->https_port);
+        dump_template(out, response->redirect_location);
+    }
     NUMBER(plan->route_stat);
-    NUMBER(plan->bulkhead.in_flight);
-    NUMBER(plan->maintenance != NULL);
+    NUMBER(plan->options->bulkhead.in_flight);
+    NUMBER(plan->options->maintenance != NULL);
     dump_texts(out, plan->upgrades, plan->upgrade_count);
-    dump_template(out, plan->redirect_location);
-    EACH(plan->split_count)
+    EACH(plan->options->split_count)
     {
-        NUMBER(plan->splits[i].weight);
-        dump_use(out, runtime, plan, plan->splits[i].service);
+        NUMBER(plan->options->splits[i].weight);
+        dump_use(out, runtime, plan, plan->options->splits[i].service);
     }
     dump_use(out, runtime, plan, plan->only);
-    dump_use(out, runtime, plan, plan->mirror);
-    if (plan->fallback != NULL)
-        dump_use(out, runtime, plan, plan->fallback->service);
-    if (plan->fallback != NULL && plan->fallback->respond != NULL)
-        TEXT(plan->fallback->respond->body);
+    dump_use(out, runtime, plan, plan->options->mirror);
+    if (plan->options->fallback != NULL)
+        dump_use(out, runtime, plan, plan->options->fallback->service);
+    if (plan->options->fallback != NULL && plan->options->fallback->respond != NULL)
+        TEXT(plan->options->fallback->respond->body);
     dump_policy(out, plan->policy);
     buffer_append_byte(out, '\n');
 }
@@ -194,9 +200,9 @@ static void dump_route(struct buffer *out, const struct runtime_config *runtime,
     TEXT(match->path);
     TEXT(route->decoded->path);
     NUMBER(match->methods);
-    NUMBER(route->terms.count);
-    if (match->conditions.listeners != NULL)
-        NUMBER(match->conditions.listeners[0]);
+    NUMBER(route_terms_count(route->terms));
+    if (match->details->conditions.listeners != NULL)
+        NUMBER(match->details->conditions.listeners[0]);
     EACH(runtime->class_count)
     dump_plan(out, runtime, &route->plans[i]);
 }
@@ -278,6 +284,15 @@ static void dump_totals(struct buffer *out, const struct runtime_config *runtime
     buffer_append_byte(out, '\n');
 }
 
+static bool count_policy_users(void *count, struct cow_item *item)
+{
+    const struct route_index_entry *entry = route_index_entry_of(item);
+
+    if (entry->object->type == COMPILED_POLICY)
+        *(size_t *)count += entry->users.count + entry->unlisted_count;
+    return true;
+}
+
 static void config_dump(struct buffer *out, const struct runtime_config *runtime)
 {
     const struct resource *resource;
@@ -297,6 +312,10 @@ static void config_dump(struct buffer *out, const struct runtime_config *runtime
     EACH(INDEX_KIND_COUNT)
     if (i != INDEX_SHARED)
         NUMBER(runtime->routes.index.entries[i].count);
+    size_t policy_users = 0;
+    cow_map_each(&runtime->routes.index.entries[INDEX_SHARED], count_policy_users,
+                 &policy_users);
+    NUMBER(policy_users);
 }
 
 #endif

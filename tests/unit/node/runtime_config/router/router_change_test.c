@@ -20,6 +20,7 @@ enum { ROUTES = 300, VERSIONS = 4, HOSTS_MAX = 3 };
 /* One allocation, so that ASan sees a router that reads a freed route. */
 struct owned_route {
     struct router_route route;
+    struct route_details details;
     struct slice hosts[HOSTS_MAX];
     bool respelled_hosts[HOSTS_MAX];
     struct condition headers[2], query[2];
@@ -86,28 +87,30 @@ static struct owned_route *random_route(struct rng *rng, bool is_dense)
 {
     struct owned_route *owned = calloc(1, sizeof *owned);
     struct router_route *route = &owned->route;
-    struct conditions_of_route *conditions = &route->conditions;
+    struct conditions_of_route *conditions = &owned->details.conditions;
 
     for (size_t i = 0; i < sizeof owned->name; i++)
         owned->name[i] = (char)('a' + rng_below(rng, 26));
     route->name = slice_of(owned->name, sizeof owned->name);
     route->plans = (const void *)owned; /* only compared */
+    route->details = &owned->details;
     route->hosts = owned->hosts;
     route->host_count = (uint32_t)rng_below(rng, HOSTS_MAX + 1);
     for (uint32_t i = 0; i < route->host_count; i++) {
         owned->hosts[i] = is_dense ? SLICE("a.x") : PICK(rng, hosts);
         owned->respelled_hosts[i] = rng_chance(rng, 100);
     }
-    route->spelling.respelled_hosts = owned->respelled_hosts;
+    owned->details.spelling.respelled_hosts = owned->respelled_hosts;
     route->priority = (int16_t)(rng_chance(rng, 800) ? 0 : rng_between(rng, 0, 4) - 2);
     route->path_type = (uint8_t)rng_below(rng, 3);
     if (route->path_type == ROUTE_PATH_REGEX) {
         route->pattern = pick_pattern(rng);
-        route->path = route->spelling.normal_regex = pattern_text(route->pattern);
-        route->spelling.written_pattern = rng_chance(rng, 200) ? pick_pattern(rng) : NULL;
+        route->path = owned->details.spelling.normal_regex = pattern_text(route->pattern);
+        owned->details.spelling.written_pattern =
+            rng_chance(rng, 200) ? pick_pattern(rng) : NULL;
     } else {
         route->path = is_dense ? SLICE("/a") : random_path(rng, 3, owned->path);
-        route->spelling.is_respelled = rng_chance(rng, 100);
+        owned->details.spelling.is_respelled = rng_chance(rng, 100);
     }
     route->has_methods = rng_chance(rng, 500);
     route->methods = route->has_methods ? 1u << rng_between(rng, 1, 4) : UINT32_MAX;
@@ -160,8 +163,8 @@ static size_t list_routes(const struct version *version, const struct route_quer
                                              .host_count = route->host_count > 0};
             if (!router_host_matches(&one, query->host))
                 continue;
-            const bool is_respelled =
-                route->spelling.is_respelled || route->spelling.respelled_hosts[h];
+            const bool is_respelled = route->details->spelling.is_respelled ||
+                                      route->details->spelling.respelled_hosts[h];
             const long host = one.host_count == 0         ? 0
                               : one.hosts->data[0] == '*' ? (long)one.hosts->size
                                                           : 1000;
@@ -169,8 +172,8 @@ static size_t list_routes(const struct version *version, const struct route_quer
                               : route->path_type == ROUTE_PATH_EXACT
                                   ? 1000
                                   : (long)route->path.size;
-            const long conditions =
-                route->conditions.header_count + route->conditions.query_count;
+            const long conditions = route->details->conditions.header_count +
+                                    route->details->conditions.query_count;
             listings[count++] = (struct listing){
                 route,
                 is_respelled,
@@ -187,7 +190,7 @@ static bool takes_request(const struct router_route *route, const struct route_q
 {
     const struct condition *miss;
 
-    if (!conditions_hold(&route->conditions, query, &miss))
+    if (!conditions_hold(&route->details->conditions, query, &miss))
         return false;
     *allowed |= route->methods;
     return router_method_matches(route, query);
@@ -195,7 +198,7 @@ static bool takes_request(const struct router_route *route, const struct route_q
 
 static bool is_as_written(const struct listing *listing, const struct route_query *query)
 {
-    const struct pattern *written = listing->route->spelling.written_pattern;
+    const struct pattern *written = listing->route->details->spelling.written_pattern;
 
     return !listing->is_respelled &&
            (written == NULL ||
@@ -206,7 +209,8 @@ static bool loses_tie(const struct listing *listing, const struct listing *end,
                       const struct route_query *query, uint32_t *allowed)
 {
     if (listing->route->path_type != ROUTE_PATH_REGEX ||
-        (!listing->is_respelled && listing->route->spelling.written_pattern == NULL))
+        (!listing->is_respelled &&
+         listing->route->details->spelling.written_pattern == NULL))
         return false;
     for (const struct listing *other = listing + 1;
          other < end &&
@@ -435,6 +439,12 @@ static struct large *large_new(const struct shape *shape)
         if (shape->regex != NULL)
             assert_int_equal(pattern_new(numbered(arena, shape->regex, i), &pattern, &err),
                              GW_OK);
+        struct route_details *details = arena_alloc(arena, sizeof *details);
+        *details = (struct route_details){
+            .conditions = {.headers = conditions,
+                           .header_count = shape->header != NULL ? 2 : 0,
+                           .query = conditions + 2,
+                           .query_count = shape->parameter != NULL}};
         large->routes[i] = (struct router_route){
             .name = numbered(arena, "r#", i),
             .hosts = host,
@@ -444,10 +454,7 @@ static struct large *large_new(const struct shape *shape)
             .pattern = pattern,
             .methods = UINT32_MAX,
             .is_conditional = shape->header != NULL || shape->parameter != NULL,
-            .conditions = {.headers = conditions,
-                           .header_count = shape->header != NULL ? 2 : 0,
-                           .query = conditions + 2,
-                           .query_count = shape->parameter != NULL},
+            .details = details,
             .plans = (const void *)conditions};
         added[i] = &large->routes[i];
     }
@@ -514,6 +521,7 @@ static void a_change_shares_all_but_a_few_parts(void **state)
         struct large *large = large_new(&shapes[i]);
         const struct router_route *old = &large->routes[MANY / 2], copy = *old;
         const struct router_route root = {.hosts = old->hosts,
+                                          .details = &router_no_details,
                                           .host_count = old->host_count,
                                           .path_type = ROUTE_PATH_PREFIX,
                                           .path = SLICE("/"),
@@ -600,7 +608,9 @@ static void an_index_does_not_hide_a_condition_without_a_result(void **state)
 
     assert_int_equal(pattern_new(SLICE("(*UTF)x"), &pattern, &err), GW_OK);
     conditions[0].pattern = pattern;
-    first.conditions = (struct conditions_of_route){.query = conditions, .query_count = 2};
+    const struct route_details details = {
+        .conditions = {.query = conditions, .query_count = 2}};
+    first.details = &details;
     struct router *router = router_change(
         large->router, &(struct router_changes){.added = &added, .added_count = 1});
     assert_null(router_find(router, &query, &allowed));

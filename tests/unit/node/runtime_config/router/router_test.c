@@ -44,6 +44,14 @@ static void scene_end(struct scene *scene)
     arena_deinit(&scene->arena);
 }
 
+static struct route_details *add_details(struct arena *arena, struct router_route *route)
+{
+    struct route_details *details = arena_zalloc(arena, sizeof *details);
+
+    route->details = details;
+    return details;
+}
+
 static struct router_route *add(struct scene *scene, const char *name, const char *host,
                                 enum route_path type, const char *path)
 {
@@ -58,6 +66,7 @@ static struct router_route *add(struct scene *scene, const char *name, const cha
                                    .path_type = type,
                                    .path = slice_from_string(path),
                                    .methods = ALL_METHODS,
+                                   .details = &router_no_details,
                                    .plans = plan};
     if (type == ROUTE_PATH_REGEX) {
         struct pattern *pattern = NULL;
@@ -192,8 +201,8 @@ static void methods_decide_and_the_others_are_told(void **state)
     struct router_route *other = add(&scene, "purge", "a", ROUTE_PATH_EXACT, "/p");
     other->methods = 1u << HTTP_METHOD_OTHER;
     other->has_methods = other->is_conditional = true;
-    other->other_methods = &purge;
-    other->other_method_count = 1;
+    *add_details(&scene.arena, other) =
+        (struct route_details){.other_methods = &purge, .other_method_count = 1};
     build(&scene);
 
     assert_route(&scene, "a", "/x", "get");
@@ -229,11 +238,13 @@ static void more_header_and_query_matches_win(void **state)
 
     add(&scene, "plain", NULL, ROUTE_PATH_PREFIX, "/");
     struct router_route *one = add(&scene, "one", NULL, ROUTE_PATH_PREFIX, "/");
-    one->conditions = (struct conditions_of_route){.headers = &canary, .header_count = 1};
+    add_details(&scene.arena, one)->conditions =
+        (struct conditions_of_route){.headers = &canary, .header_count = 1};
     struct router_route *two = add(&scene, "two", NULL, ROUTE_PATH_PREFIX, "/");
-    two->conditions = (struct conditions_of_route){.headers = both, .header_count = 2};
+    add_details(&scene.arena, two)->conditions =
+        (struct conditions_of_route){.headers = both, .header_count = 2};
     struct router_route *query = add(&scene, "query", NULL, ROUTE_PATH_PREFIX, "/q");
-    query->conditions = (struct conditions_of_route){
+    add_details(&scene.arena, query)->conditions = (struct conditions_of_route){
         .query = &page, .query_count = 1, .headers = &absent, .header_count = 1};
     one->is_conditional = two->is_conditional = query->is_conditional = true;
     build(&scene);
@@ -268,7 +279,7 @@ static void a_listener_keeps_its_routes_to_itself(void **state)
     static const uint64_t second = UINT64_C(1) << 1;
     add(&scene, "all", NULL, ROUTE_PATH_PREFIX, "/");
     struct router_route *own = add(&scene, "own", NULL, ROUTE_PATH_PREFIX, "/own");
-    own->conditions =
+    add_details(&scene.arena, own)->conditions =
         (struct conditions_of_route){.listeners = &second, .listener_words = 1};
     own->is_conditional = true;
     build(&scene);
@@ -322,6 +333,7 @@ static void thousands_of_nested_prefixes_are_no_trouble(void **state)
                                   .path = slice_of(path, 2 * (i + 1)),
                                   .has_methods = i > 0,
                                   .methods = i > 0 ? 1u << HTTP_METHOD_GET : ALL_METHODS,
+                                  .details = &router_no_details,
                                   .plans = &plans[i]};
     }
     struct router *router = router_build(&arena, routes, DEPTH);
@@ -375,6 +387,7 @@ static void random_route(struct arena *arena, struct rng *rng, struct router_rou
                          unsigned number, struct pattern *const *patterns)
 {
     *route = (struct router_route){.methods = ALL_METHODS};
+    struct route_details *details = add_details(arena, route);
     route->name = arena_printf(arena, "r%02u", number);
     route->host_count = (uint32_t)rng_below(rng, 4);
     struct slice *hosts = arena_zalloc(arena, 4 * sizeof *hosts);
@@ -399,29 +412,29 @@ static void random_route(struct arena *arena, struct rng *rng, struct router_rou
             enum http_method id = http_method_of(method);
             route->methods |= 1u << id;
             if (id == HTTP_METHOD_OTHER)
-                others[route->other_method_count++] = method;
+                others[details->other_method_count++] = method;
         }
-        route->other_methods = others;
-        route->is_conditional = route->other_method_count > 0;
+        details->other_methods = others;
+        route->is_conditional = details->other_method_count > 0;
     }
     struct condition *headers = arena_zalloc(arena, 4 * sizeof *headers);
-    route->conditions.headers = headers;
-    route->conditions.query = headers + 2;
+    details->conditions.headers = headers;
+    details->conditions.query = headers + 2;
     if (rng_chance(rng, 300))
         for (uint64_t n = rng_between(rng, 1, 2); n-- > 0;)
-            random_condition(rng, &headers[route->conditions.header_count++], true);
+            random_condition(rng, &headers[details->conditions.header_count++], true);
     if (rng_chance(rng, 200))
         for (uint64_t n = rng_between(rng, 1, 2); n-- > 0;)
-            random_condition(rng, &headers[2 + route->conditions.query_count++], false);
+            random_condition(rng, &headers[2 + details->conditions.query_count++], false);
     if (rng_chance(rng, 200)) {
         uint64_t *listeners = arena_zalloc(arena, sizeof *listeners);
         *listeners = rng_between(rng, 1, 3);
-        route->conditions.listeners = listeners;
-        route->conditions.listener_words = 1;
+        details->conditions.listeners = listeners;
+        details->conditions.listener_words = 1;
     }
-    route->is_conditional |= route->conditions.header_count > 0 ||
-                             route->conditions.query_count > 0 ||
-                             route->conditions.listeners != NULL;
+    route->is_conditional |= details->conditions.header_count > 0 ||
+                             details->conditions.query_count > 0 ||
+                             details->conditions.listeners != NULL;
 }
 
 /* How specific the host match is: 1000 exact, the suffix's length, 0 any; -1 none. */
@@ -464,8 +477,8 @@ static bool naive_method(const struct router_route *route, struct slice method)
     enum http_method id = http_method_of(method);
     if (id != HTTP_METHOD_OTHER)
         return (route->methods >> id & 1) != 0;
-    for (uint32_t i = 0; i < route->other_method_count; i++)
-        if (slice_equal(route->other_methods[i], method))
+    for (uint32_t i = 0; i < route->details->other_method_count; i++)
+        if (slice_equal(route->details->other_methods[i], method))
             return true;
     return false;
 }
@@ -486,15 +499,16 @@ static const struct router_route *naive_find(const struct router_route *routes,
     for (size_t i = 0; i < count; i++) {
         const struct router_route *route = &routes[i];
         int host = naive_host(route, query->host), path = naive_path(route, query->path);
-        if (host < 0 || path < 0 || !conditions_hold(&route->conditions, query, &miss))
+        if (host < 0 || path < 0 ||
+            !conditions_hold(&route->details->conditions, query, &miss))
             continue;
         if (!naive_method(route, query->message->method_name)) {
             *ret_allowed |= route->methods;
             continue;
         }
-        struct naive_rank rank = {
-            {route->priority, host, path, route->has_methods,
-             (int)(route->conditions.header_count + route->conditions.query_count)}};
+        struct naive_rank rank = {{route->priority, host, path, route->has_methods,
+                                   (int)(route->details->conditions.header_count +
+                                         route->details->conditions.query_count)}};
         int order = 0;
         for (int p = 0; p < 5 && order == 0; p++)
             order = rank.parts[p] - best_rank.parts[p];
@@ -607,6 +621,7 @@ static double lookup_ns(size_t count, bool by_host)
             .path_type = ROUTE_PATH_PREFIX,
             .path = by_host ? SLICE("/api") : arena_printf(&arena, "/svc-%05zu", i),
             .methods = ALL_METHODS,
+            .details = &router_no_details,
             .plans = &plans[i]};
     }
     struct router *router = router_build(&arena, routes, count);
