@@ -286,12 +286,28 @@ static int report_failed_listeners(const struct submission *submission,
     return exit_code;
 }
 
+static void report_unusable_certificates(const struct admin_reply *response)
+{
+    const struct value *items = value_get(response->root, "unusableCertificates");
+
+    if (items == NULL || failure_is_document())
+        return;
+    for (const struct value *item = items->first; item != NULL; item = item->next)
+        fprintf(stderr,
+                "warning: Listener '%.*s' serves without Certificate '%.*s' on node "
+                "'%.*s': %.*s\n",
+                SLICE_ARG(value_text(item, "listener")),
+                SLICE_ARG(value_text(item, "name")), SLICE_ARG(value_text(item, "node")),
+                SLICE_ARG(value_text(item, "error")));
+}
+
 int submit_report(struct submission *submission, struct admin_reply *response)
 {
     int exit_code = EXIT_OK;
 
     if (response->status < 300) {
         print_done(submission, response);
+        report_unusable_certificates(response);
         exit_code = report_failed_listeners(submission, response);
         if (exit_code == EXIT_OK)
             exit_code = check_strict(submission, response);

@@ -292,7 +292,7 @@ tests:
         alertname: CertificateInvalid
         exp_alerts:
           - exp_labels: {severity: critical, object: certificate/shop}
-            exp_annotations: {summary: "a certificate of certificate/shop has expired or is not valid yet", runbook: docs/runbooks/expired-certificate.md}
+            exp_annotations: {summary: "a certificate of certificate/shop has expired, is not valid yet or cannot be loaded", runbook: docs/runbooks/expired-certificate.md}
       - eval_time: 6m
         alertname: NodeCertificateInvalid
         exp_alerts:

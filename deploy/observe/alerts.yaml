@@ -115,10 +115,10 @@ groups:
         labels: {severity: warning}
         annotations: {summary: "a node has opened its own breaker for {{ $labels.object }}: gwctl doctor", runbook: docs/guides/health-checks.md}
       - alert: CertificateInvalid
-        expr: max by (object) (gw_finding{condition="certificate_invalid",severity!="notice"}) == 1
+        expr: max by (object) (gw_finding{condition=~"certificate_invalid|certificate_unusable",severity!="notice"}) == 1
         for: 30s
         labels: {severity: critical}
-        annotations: {summary: "a certificate of {{ $labels.object }} has expired or is not valid yet", runbook: docs/runbooks/expired-certificate.md}
+        annotations: {summary: "a certificate of {{ $labels.object }} has expired, is not valid yet or cannot be loaded", runbook: docs/runbooks/expired-certificate.md}
       - alert: NodeCertificateInvalid
         expr: max by (object) (gw_finding{condition="node_certificate_invalid",severity!="notice"}) == 1
         for: 30s

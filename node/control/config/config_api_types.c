@@ -51,6 +51,13 @@ static TYPE(api_failed_listener, "FailedListener", "A Listener that a node could
      STRING("cause", HELP("bind or tls.")),
      STRING("error", NULLABLE));
 
+static TYPE(api_unusable_certificate, "UnusableCertificate",
+     "A Certificate that a node could not load, and left out of a Listener.",
+     STRING("name"),
+     STRING("listener"),
+     STRING("node"),
+     STRING("error"));
+
 TYPE(api_apply_result, "ApplyResult", "The result of a change, or of its dry run.",
      STRING("revision"),
      BOOLEAN("dryRun"),
@@ -58,5 +65,6 @@ TYPE(api_apply_result, "ApplyResult", "The result of a change, or of its dry run
      OBJECTS(api_object_change, "objects"),
      OBJECTS(api_node_revision, "nodes"),
      OBJECTS(api_failed_listener, "failedListeners", OPTIONAL),
+     OBJECTS(api_unusable_certificate, "unusableCertificates", OPTIONAL),
      OBJECTS(api_diagnostic, "warnings"));
 /* clang-format on */

@@ -1,5 +1,6 @@
 /* The state is a msgpack array: was ready, start of the slow start, then pairs of a peer's
- * id and its status. Another version of the program may read it. */
+ * id and its status. The names of unusable Certificates follow the array. Another version
+ * of the program may read it; one that does not know the names stops at the first. */
 #include "node/control/core/hot_restart_state.h"
 
 #include "base/time.h"
@@ -14,7 +15,7 @@
 #define ABSENCE_MS      10000      /* after that, a restarting peer counts as down */
 
 static struct {
-    bool is_resumed, was_ready;
+    bool is_resumed, is_new_process, was_ready;
     uint64_t slow_start_ms, until_ms;
     struct buffer state;
     struct slice peers; /* within `state`; data is NULL if the state is unknown */
@@ -62,6 +63,18 @@ void hot_restart_state_save(const struct control *control, uint64_t slow_start_m
     parse_state();
 }
 
+void hot_restart_state_add_unusable_certificate(struct slice name)
+{
+    const size_t header_bytes = 5;
+
+    if (saved.peers.data == NULL ||
+        saved.state.size + name.size + header_bytes >= STATE_MAX_BYTES)
+        return;
+    pack_text(&saved.state, name);
+    saved.peers = (struct slice){NULL, 0}; /* the buffer may have moved */
+    parse_state();
+}
+
 int hot_restart_state_export(void)
 {
     int fd = memfd_create("gwd-restart", MFD_CLOEXEC);
@@ -79,6 +92,7 @@ void hot_restart_state_import(int fd)
     ssize_t size;
 
     reset_state();
+    saved.is_new_process = true;
     if (fd < 0)
         return;
     while (!saved.state.failed && (size = read(fd, chunk, sizeof chunk)) > 0)
@@ -95,6 +109,21 @@ void hot_restart_state_resume(void)
 bool hot_restart_state_is_resumed(void)
 {
     return saved.is_resumed;
+}
+
+bool hot_restart_state_is_new_process(void)
+{
+    return saved.is_new_process;
+}
+
+struct slice hot_restart_state_unusable_certificates(void)
+{
+    struct unpack_reader reader;
+
+    if (saved.peers.data == NULL)
+        return SLICE("");
+    unpack_reader_init(&reader, buffer_slice(&saved.state));
+    return unpack_skip(&reader, NULL) ? reader.rest : SLICE("");
 }
 
 bool hot_restart_state_was_ready(void)

@@ -17,6 +17,9 @@ typedef struct slice hot_restart_state_status_fn(const struct control *control,
 /* In the old process, when the handover begins. */
 void hot_restart_state_save(const struct control *control, uint64_t slow_start_ms,
                             hot_restart_state_status_fn *status_of);
+/* After hot_restart_state_save(): notes a Certificate that the old process does not serve.
+ */
+void hot_restart_state_add_unusable_certificate(struct slice name);
 /* Returns a file with the saved state, owned by the caller, or -1. */
 int hot_restart_state_export(void);
 /* In the new process. Takes the file; -1 if the old process sent none. */
@@ -26,6 +29,10 @@ void hot_restart_state_resume(void);
 
 /* Whether this control plane replaces another one. */
 bool hot_restart_state_is_resumed(void);
+/* Whether it replaces that of another process, which resumes if this one fails to start. */
+bool hot_restart_state_is_new_process(void);
+/* The names of the Certificates that the old process does not serve, as msgpack strings. */
+struct slice hot_restart_state_unusable_certificates(void);
 /* Whether the node was ready, and the old workers serve until the new ones do. */
 bool hot_restart_state_was_ready(void);
 /* Whether a missing leader is explained by the restart. */

@@ -1,5 +1,6 @@
 /* Findings about certificates that expire soon, have expired or are not valid yet by this
- * node's clock: those of Listeners and Services, their CAs, and the node's own. */
+ * node's clock: those of Listeners and Services, their CAs, and the node's own. Also about
+ * Certificates of Listeners that this node cannot read. */
 #include "base/time.h"
 #include "net/tls/tls_server.h"
 #include "net/tls/tls_upstream.h"
@@ -154,6 +155,22 @@ static void check_credentials(struct findings *findings)
     check_cluster_ca(findings);
 }
 
+static void report_problem(struct findings *findings, const struct tls_problem *problem)
+{
+    const struct certificate_texts texts =
+        texts_of(slice_from_string(problem->certificate));
+
+    if (problem->is_left_out)
+        findings_add(findings, SEVERITY_CRITICAL, "certificate_unusable", texts.object,
+                     "correct the file on that node, or apply the Certificate again",
+                     "left out of Listener '%s': %s", problem->listener, problem->why);
+    else
+        findings_add(findings, SEVERITY_WARNING, "certificate_not_reloaded", texts.object,
+                     "correct the cause on that node before it restarts",
+                     "served from its last good content, which a restart loses: %s",
+                     problem->why);
+}
+
 void doctor_check_certificates(struct findings *findings)
 {
     const struct control *control = findings->control;
@@ -166,6 +183,8 @@ void doctor_check_certificates(struct findings *findings)
     for (uint32_t i = 0; i < runtime_config_listener_count(runtime); i++)
         if (runtime_config_listener_at(runtime, i)->tls != NULL)
             check_listener(findings, runtime_config_listener_at(runtime, i));
+    for (size_t i = 0; i < publish_state(control)->tls_problem_count; i++)
+        report_problem(findings, &publish_state(control)->tls_problems[i]);
     expiry_each_due(control, time_wall_ms(), report_expiring, findings);
 }
 

@@ -1,5 +1,6 @@
 /* In a status message, failures are a flat array with four items for each Listener: name,
- * cause, bind address and error text. */
+ * cause, bind address and error text. Left-out Certificates have three items each: name,
+ * Listener and error text. */
 #include "node/control/publish/listener_status.h"
 
 #include "base/unpack.h"
@@ -18,6 +19,18 @@
  * and only those of the newest Listeners are sent at all. */
 #define ERROR_TEXTS_MAX 8
 #define FAILURES_MAX    64
+
+#define UNUSABLE_KEY       "unusableCertificates"
+#define ITEMS_PER_UNUSABLE 3
+#define UNUSABLE_MAX       16 /* in a status message */
+
+/* A list in the status message, and in the response to a write under the same key. */
+struct report {
+    const char *key;
+    void (*pack)(const struct publish *publish, size_t max, struct buffer *out);
+    void (*emit)(struct json_writer *writer, struct unpack_reader *reader, const char *node,
+                 const struct change *change, bool *is_list_open);
+};
 
 static struct slice cause_of(const struct listener_entry *entry)
 {
@@ -62,10 +75,37 @@ static void pack_failures(const struct publish *publish, size_t max, struct buff
     }
 }
 
+static void pack_unusable(const struct publish *publish, size_t max, struct buffer *out)
+{
+    const struct tls_problem *problems = publish->tls_problems;
+    size_t count = 0;
+
+    while (count < publish->tls_problem_count && count < max && problems[count].is_left_out)
+        count++;
+    pack_array(out, count * ITEMS_PER_UNUSABLE);
+    for (size_t i = 0; i < count; i++) {
+        pack_text(out, slice_from_string(problems[i].certificate));
+        pack_text(out, slice_from_string(problems[i].listener));
+        pack_text(out, slice_from_string(problems[i].why));
+    }
+}
+
 static void listener_status_pack(struct control *control, struct buffer *status)
 {
     pack_text(status, SLICE(STATUS_KEY));
     pack_failures(publish_state(control), FAILURES_MAX, status);
+    pack_text(status, SLICE(UNUSABLE_KEY));
+    pack_unusable(publish_state(control), UNUSABLE_MAX, status);
+}
+
+static void open_item(struct json_writer *writer, const char *key, bool *is_list_open)
+{
+    if (!*is_list_open) {
+        json_write_key(writer, key);
+        json_write_array(writer);
+        *is_list_open = true;
+    }
+    json_write_object(writer);
 }
 
 static void emit_node_failures(struct json_writer *writer, struct unpack_reader *reader,
@@ -83,16 +123,36 @@ static void emit_node_failures(struct json_writer *writer, struct unpack_reader 
             return;
         if (change_find(change, KIND_LISTENER, name) == NULL)
             continue;
-        if (!*is_list_open) {
-            json_write_key(writer, "failedListeners");
-            json_write_array(writer);
-            *is_list_open = true;
-        }
-        json_write_object(writer);
+        open_item(writer, STATUS_KEY, is_list_open);
         json_write_text(writer, "name", name);
         json_write_text(writer, "node", slice_from_string(node));
         json_write_text(writer, "bind", bind);
         json_write_text(writer, "cause", cause);
+        json_write_text(writer, "error", error);
+        json_write_object_end(writer);
+    }
+}
+
+static void emit_node_unusable(struct json_writer *writer, struct unpack_reader *reader,
+                               const char *node, const struct change *change,
+                               bool *is_list_open)
+{
+    struct slice name, listener, error;
+    size_t count;
+
+    if (!unpack_read_array(reader, &count))
+        return;
+    for (; count >= ITEMS_PER_UNUSABLE; count -= ITEMS_PER_UNUSABLE) {
+        if (!unpack_read_string(reader, &name) || !unpack_read_string(reader, &listener) ||
+            !unpack_read_string(reader, &error))
+            return;
+        if (change_find(change, KIND_CERTIFICATE, name) == NULL &&
+            change_find(change, KIND_LISTENER, listener) == NULL)
+            continue;
+        open_item(writer, UNUSABLE_KEY, is_list_open);
+        json_write_text(writer, "name", name);
+        json_write_text(writer, "listener", listener);
+        json_write_text(writer, "node", slice_from_string(node));
         json_write_text(writer, "error", error);
         json_write_object_end(writer);
     }
@@ -106,8 +166,8 @@ static bool was_awaited(const struct request *request, uint64_t node_id)
     return false;
 }
 
-void listener_status_emit_failed(struct json_writer *writer, const struct request *request,
-                                 const struct change *change)
+static void emit_report(struct json_writer *writer, const struct request *request,
+                        const struct change *change, const struct report *report)
 {
     const struct control *control = request->control;
     struct member_list list;
@@ -117,7 +177,7 @@ void listener_status_emit_failed(struct json_writer *writer, const struct reques
     if (request->awaited_count == 0)
         return;
     buffer_init(&own, 0);
-    pack_failures(publish_state(control), SIZE_MAX, &own);
+    report->pack(publish_state(control), SIZE_MAX, &own);
     writer->buffer->failed |= own.failed;
     members_gather(control, &list);
     for (size_t i = 0; i < list.count; i++) {
@@ -129,13 +189,24 @@ void listener_status_emit_failed(struct json_writer *writer, const struct reques
             continue;
         if (line->id == control->options.identity.node_id)
             unpack_reader_init(&reader, buffer_slice(&own));
-        else if (!peer_status_find(control, line->id, SLICE(STATUS_KEY), &reader))
+        else if (!peer_status_find(control, line->id, slice_from_string(report->key),
+                                   &reader))
             continue;
-        emit_node_failures(writer, &reader, line->node->name, change, &is_list_open);
+        report->emit(writer, &reader, line->node->name, change, &is_list_open);
     }
     if (is_list_open)
         json_write_array_end(writer);
     buffer_deinit(&own);
+}
+
+void listener_status_emit_failed(struct json_writer *writer, const struct request *request,
+                                 const struct change *change)
+{
+    static const struct report failures = {STATUS_KEY, pack_failures, emit_node_failures};
+    static const struct report unusable = {UNUSABLE_KEY, pack_unusable, emit_node_unusable};
+
+    emit_report(writer, request, change, &failures);
+    emit_report(writer, request, change, &unusable);
 }
 
 static void listener_status_get(struct request *request)
@@ -197,6 +268,6 @@ static struct control_module listener_status_module = {
     .name = "listener_status",
     .routes = admin_routes,
     .pack_status = listener_status_pack,
-    .status_keys = 1,
+    .status_keys = 2,
 };
 CONTROL_MODULE(listener_status_module);

@@ -10,7 +10,8 @@
 #include "node/control/core/request.h"
 
 /* Emits the key "failedListeners" with the Listeners of `change` that failed on a node that
- * `request` has waited for. Emits nothing if there are none. */
+ * `request` has waited for, and likewise "unusableCertificates" with the Certificates that
+ * a Listener leaves out, if either is in `change`. An empty list is not emitted. */
 void listener_status_emit_failed(struct json_writer *writer, const struct request *request,
                                  const struct change *change);
 

@@ -14,6 +14,7 @@
 #include "node/control/discovery/discover.h"
 #include "node/control/discovery/jwks_fetch.h"
 #include "node/control/discovery/resolver.h"
+#include "node/control/publish/tls_handover.h"
 #include "node/policy/consumer_zones.h"
 #include "node/runtime_config/lookup.h"
 
@@ -126,7 +127,7 @@ static enum result publish_open(struct control *control, struct error *err)
     if (control->jwks_fetch == NULL)
         return error_set(err, GW_NO_MEMORY, "out of memory");
     jwks_fetch_open_cache(control->jwks_fetch, control->options.data_dir);
-    tls_contexts_init(&publish_state(control)->maker);
+    tls_handover_open(control);
     file_cache_init(&publish_state(control)->files);
     return GW_OK;
 }
@@ -141,16 +142,19 @@ static void publish_rest_ends(struct control *control)
     publish_state(control)->rest.data = NULL;
 }
 
+static struct secret_keys keys_of(const struct control *control)
+{
+    return (struct secret_keys){control->key, control->other_key, control->has_other_key};
+}
+
 /* Runs on the loop, because the inputs must not change during a compile on the pool.
  * main keeps the binds from before a SIGHUP valid. */
 static struct compile_options options_for(struct control *control, uint64_t revision)
 {
     struct publish *publish = publish_state(control);
+    const struct secret_keys keys = keys_of(control);
 
-    const struct secret_keys keys = {control->key, control->other_key,
-                                     control->has_other_key};
-
-    tls_contexts_begin(&publish->maker, &keys);
+    tls_contexts_begin(publish->maker, &keys);
     file_cache_begin(&publish->files, &keys);
     publish->jwks_fetch_version = jwks_fetch_version(control->jwks_fetch);
     memcpy(publish->region, control->region, sizeof publish->region);
@@ -171,7 +175,7 @@ static struct compile_options options_for(struct control *control, uint64_t revi
                                     .override_count = control->options.bind_count,
                                     .gateways = publish->relays.gateways,
                                     .gateway_count = publish->relays.count,
-                                    .tls = &publish->maker.hooks,
+                                    .tls = &publish->maker->hooks,
                                     .files = &publish->files.hooks,
                                     .keys = jwks_fetch_lend(control->jwks_fetch),
                                     .on_unused = unused,
@@ -249,6 +253,8 @@ static void adopt(struct control *control, struct runtime_config *runtime)
     runtime_config_unref(publish->current);
     publish->current = runtime; /* takes the reference */
     publish->failure[0] = '\0';
+    publish->tls_problem_count =
+        tls_contexts_problems(publish->maker, publish->tls_problems, TLS_PROBLEMS_MAX);
     log_event(LOG_DEBUG, "control", "publishing",
               LOG_U64("revision", runtime_config_revision(runtime)),
               LOG_U64("routes", runtime_config_route_count(runtime)),
@@ -431,7 +437,7 @@ static void file_check_run(struct job *job)
     struct publish *publish = publish_state(job->owner);
     const bool has_stale_file = file_cache_is_stale(&publish->files);
 
-    publish->is_stale = tls_contexts_is_stale(&publish->maker) || has_stale_file;
+    publish->is_stale = tls_contexts_is_stale(publish->maker) || has_stale_file;
 }
 
 static void file_check_done(struct job *job)
@@ -453,8 +459,8 @@ static void start_file_check(struct control *control)
     publish->is_look_due = publish->compiling != NULL;
     if (publish->is_look_due || publish->is_looking || control->is_draining)
         return;
-    tls_contexts_correct_clock(&publish->maker, clocks_correction_ms(control));
-    if (!tls_contexts_may_be_stale(&publish->maker) &&
+    tls_contexts_correct_clock(publish->maker, clocks_correction_ms(control));
+    if (!tls_contexts_may_be_stale(publish->maker) &&
         !file_cache_has_files(&publish->files))
         return;
     publish->is_looking = true;
@@ -469,7 +475,7 @@ static void publish_close(struct control *control)
     publish_state(control)->fresh = NULL;
     discovered_unref(publish_state(control)->discovered);
     publish_state(control)->discovered = NULL;
-    tls_contexts_deinit(&publish_state(control)->maker);
+    tls_handover_close(control);
     file_cache_deinit(&publish_state(control)->files);
     jwks_fetch_free(control->jwks_fetch);
     control->jwks_fetch = NULL;
@@ -520,11 +526,14 @@ static enum result on_prepare(struct control *control, struct error *err)
 {
     struct publish *publish = publish_state(control);
 
-    (void)err;
     publish->serves_last = publish->are_workers_new;
-    if (!publish->serves_last)
+    if (!publish->serves_last) {
         serve_first(control);
-    return GW_OK;
+        return GW_OK;
+    }
+    const struct secret_keys keys = keys_of(control);
+    tls_contexts_begin(publish->maker, &keys);
+    return tls_handover_check(control, err);
 }
 
 static void on_take_over(struct control *control)
@@ -556,7 +565,7 @@ static void on_nodes_changed(struct control *control, const struct nodes_change 
 
 static void on_reload(struct control *control)
 {
-    tls_contexts_check_all(&publish_state(control)->maker);
+    tls_contexts_check_all(publish_state(control)->maker);
     consumer_zones_invalidate();
     publish_again(control);
 }
@@ -571,6 +580,7 @@ static void on_deinit(struct control *control)
     }
     control_forget_listeners(control);
     free(publish->listeners);
+    tls_handover_deinit(control);
 }
 
 static struct control_module publish_module = {

@@ -21,7 +21,8 @@ struct publish {
     struct job job;
     struct catalog_version *compiling; /* NULL: no compile is running */
     struct compile_options options;
-    struct tls_contexts maker;
+    struct tls_contexts *maker; /* `own_maker`, or borrowed: see tls_handover.h */
+    struct tls_contexts own_maker;
     struct file_cache files;
     char region[64], zone[64];
     struct relay_peers relays;
@@ -46,6 +47,10 @@ struct publish {
     uint64_t jwks_fetch_version;
     uint64_t followed_revision; /* the revision whose names are being resolved */
     bool has_followed;
+
+    /* The Certificates of `current` that could not be read. */
+    struct tls_problem tls_problems[TLS_PROBLEMS_MAX];
+    size_t tls_problem_count;
 
     uint64_t worker_served[CONTROL_WORKERS_MAX];
     bool worker_has[CONTROL_WORKERS_MAX];

@@ -66,7 +66,7 @@ void relay_peers_set_tls(struct control *control, struct tls_server *serve,
 void relay_peers_take(struct control *control)
 {
     struct relay_peers *relays = &publish_state(control)->relays;
-    struct tls_contexts *maker = &publish_state(control)->maker;
+    struct tls_contexts *maker = publish_state(control)->maker;
 
     relays->is_stale = false;
     relays->count = 0;

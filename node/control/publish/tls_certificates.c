@@ -233,6 +233,25 @@ static void set_failure(struct tls_certificate *certificate, const struct error 
         *certificate->failure = *failure;
 }
 
+/* An unusable Certificate is retried in every compile, so only a new cause is logged. */
+static void log_usability(const struct tls_certificate *certificate,
+                          const struct tls_user *user, const struct error *failure)
+{
+    const bool was_unusable =
+        certificate->credential == NULL && certificate->failure != NULL;
+
+    if (failure == NULL && was_unusable)
+        log_event(LOG_INFO, "tls", "certificate recovered",
+                  LOG_STR("certificate", certificate->name),
+                  LOG_MESSAGE("a certificate that was unusable is loaded"));
+    else if (failure != NULL &&
+             (!was_unusable || strcmp(certificate->failure->text, failure->text) != 0))
+        log_event(LOG_ERROR, "tls", "certificate unusable",
+                  LOG_STR("certificate", certificate->name),
+                  LOG_SLICE(user->kind, user->name), LOG_STR("why", failure->text),
+                  LOG_MESSAGE("could not load a certificate; it is not used"));
+}
+
 static void read_certificate(struct tls_certificates *store,
                              struct tls_certificate *certificate,
                              const struct tls_user *user, bool is_eager)
@@ -251,6 +270,7 @@ static void read_certificate(struct tls_certificates *store,
             LOG_SLICE(user->kind, user->name), LOG_STR("why", err.text),
             LOG_MESSAGE("could not reload a certificate; the previous one stays in use"));
     } else {
+        log_usability(certificate, user, fresh == NULL ? &err : NULL);
         tls_credential_unref(old);
         certificate->credential = fresh;
     }
@@ -356,6 +376,20 @@ void tls_certificates_follow(struct tls_certificates *store, const struct catalo
         if ((checks_all && certificate->failure != NULL) ||
             has_become_stale(certificate, now_ms))
             mark_stale(store, certificate, false);
+    }
+}
+
+const struct error *tls_certificates_failure_of(const struct tls_certificate *certificate)
+{
+    return certificate->failure;
+}
+
+void tls_certificates_each_unusable(const struct tls_certificates *store,
+                                    void (*visit)(struct slice name))
+{
+    list_each (&store->watched, link) {
+        if (certificate_of(link)->credential == NULL)
+            visit(slice_from_string(certificate_of(link)->name));
     }
 }
 

@@ -62,6 +62,12 @@ struct tls_credential *tls_certificates_get(struct tls_certificates *store,
                                             struct tls_certificate *certificate,
                                             const struct tls_user *user, bool is_eager,
                                             struct error *err);
+/* Why the last reading failed, borrowed until the next compile. NULL: it succeeded. A
+ * Certificate with a failure may still have its previous credential. */
+const struct error *tls_certificates_failure_of(const struct tls_certificate *certificate);
+/* Calls `visit` with the name of each Certificate that was read and has no credential. */
+void tls_certificates_each_unusable(const struct tls_certificates *store,
+                                    void (*visit)(struct slice name));
 /* Changes when the credential of this Certificate may have. */
 uint64_t tls_certificates_version_of(const struct tls_certificate *certificate);
 

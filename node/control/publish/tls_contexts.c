@@ -19,6 +19,9 @@ struct listener_context {
     const struct resource *resource; /* a reference; NULL: no list of Certificates yet */
     struct tls_certificate **certificates;
     size_t certificate_count;
+    size_t usable_count;          /* of `certificates`; the others are left out */
+    struct tls_problem *problems; /* owned; NULL, or room for TLS_PROBLEMS_MAX */
+    size_t problem_count;
     struct tls_server *server; /* a reference to the last that was built; or NULL */
     bool is_working; /* `server` is of this version of the resource, and is served */
     struct buffer files;
@@ -43,6 +46,7 @@ static void listener_free(struct tls_contexts *maker, struct listener_context *c
     resource_unref(context->resource);
     tls_server_unref(context->server);
     buffer_deinit(&context->files);
+    free(context->problems);
     free(context);
 }
 
@@ -102,21 +106,63 @@ static bool follow_listener(struct tls_contexts *maker, struct listener_context 
     return true;
 }
 
-/* Reports the first failure. It reads the other Certificates too, so that their files are
- * watched. */
+static struct slice certificate_name(const struct listener_context *context, size_t index)
+{
+    return context->resource->listener->tls->certificates.items[index];
+}
+
+/* In a full list, a left-out Certificate replaces one that is still served. */
+static void add_problem(struct listener_context *context, size_t index, const char *why,
+                        bool is_left_out)
+{
+    size_t at = context->problem_count;
+
+    if (context->problems == NULL)
+        context->problems = calloc(TLS_PROBLEMS_MAX, sizeof *context->problems);
+    if (context->problems == NULL)
+        return; /* the log has the cause */
+    if (at < TLS_PROBLEMS_MAX)
+        context->problem_count++;
+    else if (is_left_out)
+        for (at = 0; at < TLS_PROBLEMS_MAX && context->problems[at].is_left_out;)
+            at++;
+    if (at == TLS_PROBLEMS_MAX)
+        return;
+    struct tls_problem *problem = &context->problems[at];
+    memcpy(problem->listener, context->name, sizeof problem->listener);
+    snprintf(problem->certificate, sizeof problem->certificate, "%.*s",
+             SLICE_ARG(certificate_name(context, index)));
+    snprintf(problem->why, sizeof problem->why, "%.255s", why);
+    problem->is_left_out = is_left_out;
+}
+
+/* Collects the credentials of the usable Certificates, in the Listener's order. If there
+ * are none, it fails with the cause of the first Certificate. */
 static enum result get_credentials(struct tls_contexts *maker,
-                                   const struct listener_context *context,
+                                   struct listener_context *context,
                                    struct tls_credential **ret_credentials,
                                    struct error *err)
 {
     const struct tls_user user = {"listener", context->resource->name};
     const bool is_eager = context->certificate_count <= EAGER_CERTIFICATES_MAX;
-    struct error later = ERROR_NONE;
+    struct error cause = ERROR_NONE, first_cause = ERROR_NONE;
 
-    for (size_t i = 0; i < context->certificate_count; i++)
-        ret_credentials[i] =
-            tls_certificates_get(&maker->certificates, context->certificates[i], &user,
-                                 is_eager, err->code == GW_OK ? err : &later);
+    context->usable_count = context->problem_count = 0;
+    for (size_t i = 0; i < context->certificate_count; i++) {
+        struct tls_credential *credential = tls_certificates_get(
+            &maker->certificates, context->certificates[i], &user, is_eager, &cause);
+        const struct error *failure =
+            credential == NULL ? &cause
+                               : tls_certificates_failure_of(context->certificates[i]);
+        if (credential != NULL)
+            ret_credentials[context->usable_count++] = credential;
+        else if (i == 0)
+            first_cause = cause;
+        if (failure != NULL)
+            add_problem(context, i, failure->text, credential == NULL);
+    }
+    if (context->usable_count == 0)
+        *err = first_cause;
     return err->code;
 }
 
@@ -171,7 +217,7 @@ static enum result derive_with_settings(struct tls_contexts *maker,
         set_tickets(maker, &config.tickets);
     if (result == GW_OK)
         result = tls_server_derive(context->server, &config, credentials,
-                                   context->certificate_count, ret_server, err);
+                                   context->usable_count, ret_server, err);
     if (result == GW_OK)
         context->keys_version = maker->keys_version;
     buffer_deinit(&client_ca);
@@ -195,7 +241,7 @@ static enum result derive(struct tls_contexts *maker, struct listener_context *c
                   LOG_MESSAGE("could not reload a listener's TLS settings; the previous "
                               "ones stay in use"));
     }
-    return tls_server_derive(context->server, NULL, credentials, context->certificate_count,
+    return tls_server_derive(context->server, NULL, credentials, context->usable_count,
                              ret_server, err);
 }
 
@@ -207,7 +253,9 @@ static enum result update_server(struct tls_contexts *maker,
                                 file_stamp_has_changed(&context->files);
     struct tls_server *fresh = NULL;
 
-    if (!needs_settings && context->certificates_version == maker->certificates.version)
+    /* A left-out Certificate is retried, because its cause may not be in its files. */
+    if (!needs_settings && context->certificates_version == maker->certificates.version &&
+        context->usable_count == context->certificate_count)
         return GW_OK;
     struct tls_credential **credentials =
         calloc(context->certificate_count + 1, sizeof(struct tls_credential *));
@@ -297,6 +345,52 @@ static bool relay(void *owner, struct tls_server **ret_serve,
 }
 
 /* --- between compiles ----------------------------------------------------- */
+
+static size_t copy_problems(const struct tls_contexts *maker, bool is_left_out,
+                            struct tls_problem *ret_problems, size_t max)
+{
+    const struct table_slot *slot;
+    size_t count = 0;
+
+    for (size_t at = 0; (slot = table_next(&maker->listeners, &at)) != NULL;) {
+        const struct listener_context *context = slot->value;
+        if (context->round != maker->round || !context->is_working)
+            continue;
+        for (size_t i = 0; i < context->problem_count && count < max; i++)
+            if (context->problems[i].is_left_out == is_left_out)
+                ret_problems[count++] = context->problems[i];
+    }
+    return count;
+}
+
+size_t tls_contexts_problems(const struct tls_contexts *maker,
+                             struct tls_problem *ret_problems, size_t max)
+{
+    const size_t left_out = copy_problems(maker, true, ret_problems, max);
+
+    return left_out + copy_problems(maker, false, ret_problems + left_out, max - left_out);
+}
+
+enum result tls_contexts_check_listener(struct tls_contexts *maker,
+                                        const struct catalog *catalog,
+                                        const struct resource *listener,
+                                        const struct table *tolerated, struct error *err)
+{
+    const struct tls_user user = {"listener", listener->name};
+    struct tls_server *server = NULL;
+    const enum result result = serve(maker, catalog, listener, &server, err);
+
+    if (result != GW_OK)
+        return result;
+    tls_server_unref(server);
+    const struct listener_context *context = table_get(&maker->listeners, listener->name);
+    for (size_t i = 0; i < context->certificate_count; i++)
+        if (table_get(tolerated, certificate_name(context, i)) == NULL &&
+            tls_certificates_get(&maker->certificates, context->certificates[i], &user,
+                                 false, err) == NULL)
+            return err->code;
+    return GW_OK;
+}
 
 void tls_contexts_correct_clock(struct tls_contexts *maker, int64_t correction_ms)
 {

@@ -1,5 +1,5 @@
-/* File stamps: the modification time, size and inode of node files, recorded to detect
- * changes. The functions block on one stat() per file, so call them on the thread
+/* File stamps: the modification time, size, inode and permissions of node files, recorded
+ * to detect changes. The functions block on one stat() per file, so call them on the thread
  * pool. */
 #ifndef GW_NODE_CONTROL_UTIL_FILE_STAMP_H
 #define GW_NODE_CONTROL_UTIL_FILE_STAMP_H

@@ -12,6 +12,7 @@
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 #include <stdlib.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 static struct catalog catalog;
@@ -273,21 +274,88 @@ static void random_changes_give_the_certificates_of_a_full_compile(void **state)
     }
 }
 
-static void an_unusable_replacement_fails_the_listener_until_it_is_fixed(void **state)
+#define MISSING(name)                                                  \
+    GW "kind: Certificate\nmetadata: {name: " name "}\nspec: {chain: " \
+       "{nodeFile: /missing/c.pem}, key: {nodeFile: /missing/c.key}}\n"
+
+/* Expects one problem, or none if `certificate` is NULL. */
+static void expect_problem(const char *certificate, bool is_left_out, const char *why)
+{
+    struct tls_problem problems[2];
+
+    assert_int_equal(tls_contexts_problems(&maker, problems, 2), certificate != NULL);
+    if (certificate == NULL)
+        return;
+    assert_string_equal(problems[0].listener, "l");
+    assert_string_equal(problems[0].certificate, certificate);
+    assert_int_equal(problems[0].is_left_out, is_left_out);
+    assert_non_null(strstr(problems[0].why, why));
+}
+
+static void an_unusable_replacement_is_left_out_until_it_is_fixed(void **state)
 {
     (void)state;
     put_certificate(0, "a.example", "b.example", "");
     put_certificate(1, "c.example", "d.example", "");
-    put_object(&catalog, LISTENER("[c0, c1]"));
-    serve_listener(true);
-    put_object(&catalog,
-               GW "kind: Certificate\nmetadata: {name: c1}\nspec: {chain: "
-                  "{nodeFile: /missing/c.pem}, key: {nodeFile: /missing/c.key}}\n");
-    serve_listener(false);
-    serve_listener(false);
-    assert_non_null(strstr(err.text, "certificate 'c1': chain"));
+    assert_int_equal(shown_for("c.example"), 1);
+    put_object(&catalog, MISSING("c1"));
+    assert_int_equal(shown_for("a.example"), 0);
+    assert_int_equal(shown_for("c.example"), 0); /* as for an unknown name */
+    expect_problem("c1", true, "certificate 'c1': chain");
     put_certificate(1, "c.example", "d.example", "");
     assert_int_equal(serve_listener(true), 1);
+    assert_int_equal(shown_for("c.example"), 1);
+    expect_problem(NULL, false, NULL);
+}
+
+static void the_first_usable_certificate_is_the_default(void **state)
+{
+    (void)state;
+    put_object(&catalog, MISSING("c0"));
+    put_certificate(1, "c.example", "d.example", "");
+    assert_int_equal(shown_for("a.example"), 1);
+    put_object(&catalog, LISTENER("[c0, c1], unknownName: reject"));
+    struct tls_server *serve = compile_listener(&maker);
+    assert_int_equal(handshake(serve, "a.example"), -1);
+    assert_int_equal(handshake(serve, "c.example"), 1);
+    maker.hooks.unserve(serve);
+}
+
+static void a_listener_fails_without_a_usable_certificate_or_client_ca(void **state)
+{
+    (void)state;
+    put_object(&catalog, MISSING("c0"));
+    put_object(&catalog, MISSING("c1"));
+    put_object(&catalog, LISTENER("[c0, c1]"));
+    serve_listener(false);
+    assert_non_null(strstr(err.text, "certificate 'c0': chain"));
+    expect_problem(NULL, false, NULL);
+    put_certificate(1, "c.example", "d.example", "");
+    serve_listener(true);
+    put_object(&catalog, LISTENER("[c0, c1], clientAuth: required, "
+                                  "clientCa: {nodeFile: /missing/ca.pem}"));
+    serve_listener(false);
+    assert_non_null(strstr(err.text, "clientCa"));
+}
+
+static void the_hot_restart_check_accepts_only_tolerated_certificates(void **state)
+{
+    struct table tolerated;
+
+    (void)state;
+    put_certificate(0, "a.example", "b.example", "");
+    put_object(&catalog, MISSING("c1"));
+    put_object(&catalog, LISTENER("[c0, c1]"));
+    const struct resource *listener = catalog_any(&catalog, KIND_LISTENER);
+    table_init(&tolerated);
+    tls_contexts_begin(&maker, &(struct secret_keys){0});
+    assert_int_not_equal(
+        tls_contexts_check_listener(&maker, &catalog, listener, &tolerated, &err), GW_OK);
+    assert_non_null(strstr(err.text, "certificate 'c1': chain"));
+    assert_true(table_put(&tolerated, SLICE("c1"), &maker));
+    assert_int_equal(
+        tls_contexts_check_listener(&maker, &catalog, listener, &tolerated, &err), GW_OK);
+    table_deinit(&tolerated);
 }
 
 static void set_next_revision(enum kind kind, const char *name)
@@ -411,6 +479,26 @@ static void write_pem(void)
         catalog_get(&catalog, KIND_CERTIFICATE, SLICE("c0"))->certificate;
     write_file(pem_path, spec->chain.value);
     write_file(key_path, spec->key.value);
+}
+
+static void a_removed_file_is_reported_while_its_content_is_served(void **state)
+{
+    char text[256];
+
+    (void)state;
+    write_pem();
+    snprintf(text, sizeof text,
+             GW "kind: Certificate\nmetadata: {name: c}\nspec: {chain: "
+                "{nodeFile: %s}, key: {nodeFile: %s}}\n",
+             pem_path, key_path);
+    put_object(&catalog, text);
+    put_object(&catalog, LISTENER("[c]"));
+    serve_listener(true);
+    assert_int_equal(chmod(key_path, 0400), 0);
+    assert_true(tls_contexts_is_stale(&maker));
+    assert_int_equal(unlink(key_path), 0);
+    serve_listener(true);
+    expect_problem("c", false, "certificate 'c': key");
 }
 
 static const char *with_ca_file(void)
@@ -568,8 +656,16 @@ int main(void)
             a_change_reads_only_the_certificate_that_it_concerns, begin, end),
         cmocka_unit_test_setup_teardown(
             random_changes_give_the_certificates_of_a_full_compile, begin, end),
+        cmocka_unit_test_setup_teardown(the_first_usable_certificate_is_the_default, begin,
+                                        end),
         cmocka_unit_test_setup_teardown(
-            an_unusable_replacement_fails_the_listener_until_it_is_fixed, begin, end),
+            a_listener_fails_without_a_usable_certificate_or_client_ca, begin, end),
+        cmocka_unit_test_setup_teardown(
+            the_hot_restart_check_accepts_only_tolerated_certificates, begin, end),
+        cmocka_unit_test_setup_teardown(
+            a_removed_file_is_reported_while_its_content_is_served, begin, end),
+        cmocka_unit_test_setup_teardown(
+            an_unusable_replacement_is_left_out_until_it_is_fixed, begin, end),
         cmocka_unit_test_setup_teardown(services_with_equal_settings_share_a_context, begin,
                                         end),
         cmocka_unit_test_setup_teardown(
