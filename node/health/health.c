@@ -205,6 +205,7 @@ static void close_all(struct health *health)
     scheduler_close(health);
     observer_free(health->observer); /* resets the health state to admit everything */
     health->observer = NULL;
+    shared_checks_deinit(&health->probe_checks);
     leader_close(health);
     quotas_close(health);
     cluster_view_close(health);
@@ -439,6 +440,7 @@ enum result health_open(const struct health_options *options, struct health **re
     pthread_mutex_init(&health->member_lock, NULL);
     rng_init_random(&health->rng);
     list_init(&health->probing);
+    shared_checks_init(&health->probe_checks, &health->loop);
     buffer_init(&health->news_text, 64u << 20);
     if (open_modules(health, err) == GW_OK) {
         uv_timer_start(&health->tick, on_tick, TICK_MS, TICK_MS);

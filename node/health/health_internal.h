@@ -7,6 +7,7 @@
 #include "net/socket/loop.h"
 #include "node/health/check.h"
 #include "node/health/health.h"
+#include "node/health/shared_check.h"
 #include "node/observe/metrics.h"
 #include "raft/fsm/node_record.h"
 #include "resilience/breaker/arbiter.h"
@@ -94,6 +95,7 @@ struct health {
 
     /* observer_io.c */
     struct list_link probing;
+    struct shared_checks probe_checks;
     struct buffer news_text;
     struct news *news; /* owned */
     size_t news_count, news_capacity;

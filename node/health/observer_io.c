@@ -1,8 +1,8 @@
 /* The observer's I/O: health state slots, and probes by trial request or health check.
  *
  * A probe is first offered to the next request, if a request may serve as one. If no
- * request takes it in time, it becomes a health check. Each turn polls the health state for
- * trial results, so workers need not send a message. */
+ * request takes it in time, it becomes a health check (shared_check.h). Each turn polls the
+ * health state for trial results, so workers need not send a message. */
 #include "node/health/health_internal.h"
 
 #include "base/log.h"
@@ -15,12 +15,14 @@
 
 #define PATH_PROBERS 3
 #define CHECKS_MAX   16 /* endpoints that one probe of a Service checks */
+/* A check starts this long before the probe's limit, so a late timer does no harm. */
+#define START_MARGIN_MS 100
 
 struct handle;
 
 struct probe_check {
     struct handle *handle;
-    struct check *check; /* NULL: it has ended */
+    struct shared_check_waiter *waiter; /* NULL: it has ended */
 };
 
 /* The observer's handle for a key. */
@@ -71,7 +73,7 @@ static void *hook_open(void *owner, struct slice name)
 static void cancel_probe(struct handle *handle)
 {
     for (unsigned i = 0; i < handle->check_count; i++)
-        check_cancel(handle->checks[i].check);
+        shared_check_cancel(handle->checks[i].waiter);
     free(handle->checks);
     handle->checks = NULL;
     handle->check_count = handle->checks_left = 0;
@@ -267,7 +269,7 @@ static void on_checked(void *owner, enum check_result result, const char *why)
     struct probe_check *ended = owner;
     struct handle *handle = ended->handle;
 
-    ended->check = NULL;
+    ended->waiter = NULL;
     if (result == CHECK_RESULT_PASSED)
         handle->outcome = OBSERVER_GOOD;
     else if (result == CHECK_RESULT_FAILED || result == CHECK_RESULT_SLOW)
@@ -325,13 +327,20 @@ static void add_check(struct handle *handle, const struct target_service *servic
                       const struct target_endpoint *endpoint)
 {
     struct probe_check *added = &handle->checks[handle->check_count];
+    const uint64_t check_ms = handle->probe.check_ms;
+    const struct shared_check_request request = {
+        .runtime = handle->health->runtime,
+        .service = service,
+        .endpoint = endpoint,
+        .connect_ms = handle->probe.connect_ms,
+        .start_by_ms = check_ms > START_MARGIN_MS ? check_ms - START_MARGIN_MS : 0,
+        .done = on_checked,
+        .owner = added};
 
     added->handle = handle;
-    added->check = check_start(&handle->health->loop, handle->health->runtime, service,
-                               endpoint, on_checked, added);
-    if (added->check == NULL)
+    added->waiter = shared_check_wait(&handle->health->probe_checks, &request);
+    if (added->waiter == NULL)
         return;
-    check_limit_connect(added->check, handle->probe.connect_ms);
     handle->checks_left = ++handle->check_count;
 }
 

@@ -1,5 +1,6 @@
-/* Periodic health checks, from a Service's YAML to the wire and into the health state.
- * The health thread's modules and the upstream run on the test's own loop. */
+/* Periodic health checks and the checks of probes, from a Service's YAML to the wire and
+ * into the health state. The health thread's modules and the upstream run on the test's own
+ * loop. */
 #include "node/health/health_internal.h"
 
 #include "net/tls/tls_upstream.h"
@@ -110,6 +111,7 @@ static void start(size_t count, struct runtime_config *given)
                 (struct health_node){.id = k + 1, .region = "eu", .seen_ms = 1};
         rng_init(&node->rng, i + 1);
         list_init(&node->probing);
+        shared_checks_init(&node->probe_checks, &node->loop);
         assert_int_equal(loop_open(&node->loop, &uv, &err), GW_OK);
         const struct observer_time time = health_time(node);
         node->observer = observer_new(&hooks, i + 1, SLICE("eu"), 1);
@@ -125,6 +127,7 @@ static int tear_down(void **state)
     for (size_t i = 0; i < NODES && nodes[i].runtime != NULL; i++) {
         scheduler_close(&nodes[i]);
         observer_free(nodes[i].observer);
+        shared_checks_deinit(&nodes[i].probe_checks);
         loop_close(&nodes[i].loop, NULL, NULL);
     }
     uv_run(&uv, UV_RUN_DEFAULT);
@@ -577,6 +580,151 @@ static void another_node_takes_over_from_a_silent_prober(void **state)
     assert_int_equal(count_checking_nodes(), 2); /* the silent one still counts itself */
 }
 
+/* ---- the checks of recovery probes ---- */
+
+struct probe_result {
+    struct shared_check_waiter *waiter;
+    unsigned count;
+    enum check_result result;
+    struct probe_result *cancels; /* when its own result arrives; or NULL */
+};
+
+static void on_probed(void *owner, enum check_result result, const char *why)
+{
+    struct probe_result *probe = owner;
+
+    (void)why;
+    probe->count++;
+    probe->result = result;
+    if (probe->cancels != NULL)
+        shared_check_cancel(probe->cancels->waiter);
+}
+
+static void probe_by(const char *name, uint64_t start_by_ms, struct probe_result *probe)
+{
+    const struct target_service *service = service_named(name);
+
+    probe->waiter =
+        shared_check_wait(&nodes[0].probe_checks,
+                          &(struct shared_check_request){.runtime = runtime,
+                                                         .service = service,
+                                                         .endpoint = &service->endpoints[0],
+                                                         .start_by_ms = start_by_ms,
+                                                         .done = on_probed,
+                                                         .owner = probe});
+    assert_non_null(probe->waiter);
+}
+
+/* `shop` and `bank` have the same check. No regular checks run. */
+static void start_without_regular_checks(void)
+{
+#define CHECKED(name, path) SERVICE(name, "health: {path: " path ", timeout: 10m}")
+    start(1, compiled(&options,
+                      CHECKED("shop", "/") CHECKED("bank", "/") CHECKED("other", "/other"),
+                      one.port, one.port, one.port));
+    scheduler_close(&nodes[0]);
+}
+
+/* Returns when a check has connected. The upstream responds in a later turn(). */
+static void await_connection(void)
+{
+    eventually(
+        (uv_run(&uv, UV_RUN_NOWAIT), (one.visitor = accept(one.fd, NULL, NULL)) >= 0));
+}
+
+static void probes_with_the_same_check_send_one_request(void **state)
+{
+    struct probe_result shop = {0}, bank = {0}, other = {0};
+    (void)state;
+
+    start_without_regular_checks();
+    probe_by("shop", UINT64_MAX, &shop);
+    probe_by("bank", UINT64_MAX, &bank);
+    probe_by("other", UINT64_MAX, &other);
+    eventually((turn(), shop.count + bank.count + other.count == 3));
+    assert_int_equal(shop.result, CHECK_RESULT_PASSED);
+    assert_int_equal(bank.result, CHECK_RESULT_PASSED);
+    assert_int_equal(one.visits, 2);
+    eventually((turn(), nodes[0].probe_checks.by_key.count == 0));
+}
+
+static void consecutive_probes_get_separate_checks_with_a_pause(void **state)
+{
+    const uint64_t from_ms = time_monotonic_ms();
+    struct probe_result shop = {0};
+    (void)state;
+
+    start_without_regular_checks();
+    for (unsigned i = 1; i <= 3; i++) {
+        probe_by("shop", UINT64_MAX, &shop);
+        eventually((turn(), shop.count == i));
+        assert_int_equal(one.visits, i);
+    }
+    assert_true(time_monotonic_ms() - from_ms >= 100);
+}
+
+static void a_probe_does_not_pass_by_a_check_that_started_before_it(void **state)
+{
+    struct probe_result shop = {0}, bank = {0};
+    (void)state;
+
+    start_without_regular_checks();
+    probe_by("shop", UINT64_MAX, &shop);
+    await_connection();
+    probe_by("bank", UINT64_MAX, &bank);
+    eventually((turn(), shop.count == 1));
+    one.status = 500;
+    eventually((turn(), bank.count == 1));
+    assert_int_equal(shop.result, CHECK_RESULT_PASSED);
+    assert_int_equal(bank.result, CHECK_RESULT_FAILED);
+}
+
+static void a_probe_that_cannot_wait_takes_the_check_in_flight(void **state)
+{
+    struct probe_result shop = {0}, bank = {0};
+    (void)state;
+
+    start_without_regular_checks();
+    probe_by("shop", UINT64_MAX, &shop);
+    await_connection();
+    probe_by("bank", 0, &bank);
+    eventually((turn(), shop.count == 1));
+    assert_int_equal(bank.count, 1);
+    assert_int_equal(one.visits, 1);
+}
+
+static void cancelling_a_probe_leaves_the_check_to_the_others(void **state)
+{
+    struct probe_result first = {0}, last = {0}, bank = {.cancels = &last};
+    (void)state;
+
+    start_without_regular_checks();
+    probe_by("shop", UINT64_MAX, &first);
+    probe_by("bank", UINT64_MAX, &bank);
+    probe_by("shop", UINT64_MAX, &last);
+    await_connection();
+    shared_check_cancel(first.waiter);
+    eventually((turn(), bank.count == 1));
+    assert_int_equal(bank.result, CHECK_RESULT_PASSED);
+    assert_int_equal(first.count + last.count, 0);
+}
+
+static void a_fault_point_affects_the_probes_of_one_service(void **state)
+{
+    struct probe_result shop = {0}, bank = {0};
+    (void)state;
+
+    start_without_regular_checks();
+    health_slot_hole_set(service_named("bank")->endpoints[0].health_state, UINT64_MAX);
+    probe_by("shop", UINT64_MAX, &shop);
+    await_connection();
+    probe_by("bank", 0, &bank);
+    eventually((turn(), shop.count == 1));
+    assert_int_equal(shop.result, CHECK_RESULT_PASSED);
+    assert_int_equal(bank.count, 0);
+    shared_check_cancel(bank.waiter);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
@@ -602,6 +750,12 @@ int main(void)
         TEST(a_new_connection_replaces_no_other_check),
         TEST(from_format_7_a_shared_check_has_one_set_of_probers),
         TEST(another_node_takes_over_from_a_silent_prober),
+        TEST(probes_with_the_same_check_send_one_request),
+        TEST(consecutive_probes_get_separate_checks_with_a_pause),
+        TEST(a_probe_does_not_pass_by_a_check_that_started_before_it),
+        TEST(a_probe_that_cannot_wait_takes_the_check_in_flight),
+        TEST(cancelling_a_probe_leaves_the_check_to_the_others),
+        TEST(a_fault_point_affects_the_probes_of_one_service),
         TEST(with_too_few_endpoints_left_there_is_a_panic),
         TEST(panic_is_judged_on_the_endpoints_of_the_own_region),
     };
