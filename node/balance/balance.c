@@ -470,6 +470,25 @@ static const struct balance_member *pick_round_robin(const struct balance_reques
     return chosen;
 }
 
+void balance_skip_turns(const struct balance_set *set, struct endpoint_live *const *lives,
+                        uint32_t count)
+{
+    for (uint32_t t = 0; t < set->tier_count; t++) {
+        const struct balance_tier *tier = &set->tiers[t];
+        for (uint32_t turn = 0; turn < count; turn++) {
+            struct endpoint_live *chosen = NULL;
+            for (uint32_t i = tier->begin; i < tier->end; i++) {
+                struct endpoint_live *live = lives[set->members[i].index];
+                live->round += (int64_t)set->members[i].weight * ENDPOINT_SHARE_ALL;
+                if (chosen == NULL || live->round > chosen->round)
+                    chosen = live;
+            }
+            if (chosen != NULL)
+                chosen->round -= (int64_t)tier->weight * ENDPOINT_SHARE_ALL;
+        }
+    }
+}
+
 /* Whether one more request keeps the member within the bound. A single request always does,
  * so the tier's load is summed only when the first choice is busy. */
 static bool is_within_bound(const struct balance_request *request,

@@ -11,6 +11,8 @@
 
 #include <stdlib.h>
 
+#define SKIPPED_TURNS_MAX 600u /* a multiple of most small sums of weights */
+
 /* ---- entries ---- */
 
 static bool configure(struct endpoint *endpoint, const struct target_service *target,
@@ -178,6 +180,20 @@ add(struct worker *worker, const struct target_service *target, uint64_t since_u
     return entry;
 }
 
+/* The Service may have been evicted. If round robin then began with the first endpoint, a
+ * rarely used Service would never reach the others. */
+static struct worker_config_service *add_for_request(struct worker *worker,
+                                                     const struct target_service *target)
+{
+    struct worker_config_service *entry = add(worker, target, 0);
+
+    if (entry != NULL && worker->pool.service_cache.has_evicted &&
+        target->balance == BALANCE_ROUND_ROBIN)
+        balance_skip_turns(&target->balance_set, entry->lives,
+                           (uint32_t)rng_below(&worker->rng, SKIPPED_TURNS_MAX));
+    return entry;
+}
+
 static void take_out(struct worker_service_cache *cache,
                      struct worker_config_service *entry)
 {
@@ -200,7 +216,7 @@ struct worker_config_service *service_cache_pin_missing(struct worker_config *co
     struct worker_config_service *entry = NULL;
 
     if (newest != NULL && (entry = find(&worker->pool.service_cache, newest)) == NULL &&
-        (entry = add(worker, newest, 0)) == NULL)
+        (entry = add_for_request(worker, newest)) == NULL)
         return NULL;
     if (newest != target)
         entry = entry_new(worker, target, config->generation, false);
@@ -338,6 +354,7 @@ static void evict(struct worker *worker, struct worker_config_service *entry)
     connection_pool_service_discard(worker, entry->live);
     free(entry);
     metric_add(worker->pool.service_cache.evictions, 1);
+    worker->pool.service_cache.has_evicted = true;
 }
 
 void service_cache_sweep(struct worker *worker)

@@ -61,6 +61,7 @@ struct worker_service_cache {
     struct list_link entries; /* those of `by_number`, the least recently used first */
     struct list_link retired; /* entries of older configs that are still pinned */
     struct metric_cell *evictions;
+    bool has_evicted;
 };
 
 /* See upstream/connection_pool.h. */

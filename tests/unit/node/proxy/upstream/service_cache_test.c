@@ -116,6 +116,31 @@ static void only_services_without_requests_and_connections_are_dropped(void **st
     visitor_close(&waiting);
 }
 
+static void after_an_eviction_round_robin_begins_at_any_endpoint(void **state)
+{
+    enum { SMALL_SERVICES = 40 };
+    char name[16];
+
+    (void)state;
+    begin_yaml();
+    for (unsigned i = 0; i < LARGE_SERVICES; i++)
+        add_service(large_name(i), "drain: 0s", &one, NULL, LARGE_SIZE - 2);
+    for (unsigned i = 0; i < SMALL_SERVICES; i++) {
+        snprintf(name, sizeof name, "small%u", i);
+        add_service(name, "balance: round-robin", &one, &two, 0);
+    }
+    gateway_start(&gateway, end_yaml());
+    for (unsigned i = 0; i < LARGE_SERVICES; i++)
+        assert_int_equal(status_of(large_name(i), "/close/1"), 200);
+    eventually(gateway_metric(&gateway, EVICTIONS) > 0);
+
+    for (unsigned i = 0; i < SMALL_SERVICES; i++) {
+        snprintf(name, sizeof name, "small%u", i);
+        assert_int_equal(status_of(name, "/close/1"), 200);
+    }
+    assert_in_range(two.requests, 1, SMALL_SERVICES - 1);
+}
+
 static void an_endpoint_added_before_the_first_request_starts_slowly(void **state)
 {
     static const char settings[] = "balance: round-robin, slowStart: {for: 1h, from: 1%}";
@@ -201,6 +226,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(only_services_without_requests_and_connections_are_dropped),
+        TEST(after_an_eviction_round_robin_begins_at_any_endpoint),
         TEST(an_endpoint_added_before_the_first_request_starts_slowly),
         TEST(a_service_keeps_its_connections_when_another_takes_its_number),
         TEST(a_request_of_an_older_revision_uses_that_version_of_a_service),
