@@ -10,7 +10,11 @@
  * so sums stay correct. Series without labels and _other series do not count against the
  * cap, because the source code bounds their number. The last sixteenth of the cap is
  * reserved for the control plane. Otherwise the routes of a busy node would displace the
- * breaker series that alerts need. */
+ * breaker series that alerts need.
+ *
+ * A series is never freed, because other threads keep pointers to its cells. That of a
+ * deleted object is retired instead: it leaves the page and the cap until its value
+ * changes. */
 #include "node/observe/metrics.h"
 
 #include "base/table.h"
@@ -23,17 +27,25 @@
 #define BLOCK_BYTES     (16u * 1024)
 #define SERIES_PER_LOCK 64u /* series rendered each time the lock is held */
 
+/* Retired series still use memory. Beyond this multiple of the cap, none is retired. */
+#define RETIRED_FACTOR 4u
+
 /* Marks a hidden gauge. No real sum reaches this value. */
 #define HIDDEN ((uint64_t)1 << 63)
 
 /* The series that a histogram counts against the cap: its buckets, sum and count. */
 #define HISTOGRAM_SERIES (METRIC_BUCKETS + 2u)
 
+enum series_state { SERIES_LIVE, SERIES_ORPHANED, SERIES_RETIRED };
+
 struct series {
     struct series *next;
     struct slice labels; /* owned; allocated after the struct */
     void **cells;        /* owned; by shard + 1; NULL: never used there */
     int cell_count;
+    uint8_t state;           /* enum series_state */
+    bool is_capped;          /* it counts against the cap, unless it is retired */
+    uint64_t orphaned_value; /* when the series was last found orphaned */
 };
 
 struct family {
@@ -59,6 +71,7 @@ struct shard {
 struct metrics {
     pthread_mutex_t lock;
     size_t max_series, series_count; /* series counted against the cap */
+    size_t retired_count;            /* a histogram counts as one here */
     struct family *families;
     struct table by_name;
     struct shard *shards; /* by shard + 1 */
@@ -235,6 +248,11 @@ static struct series *series_make(struct family *family, struct slice labels)
     return series;
 }
 
+static size_t cost_of(const struct family *family)
+{
+    return family->type == METRIC_HISTOGRAM ? HISTOGRAM_SERIES : 1;
+}
+
 static struct series *series_find(struct metrics *metrics, struct family *family,
                                   struct slice labels, int shard)
 {
@@ -244,12 +262,14 @@ static struct series *series_find(struct metrics *metrics, struct family *family
     if (labels.size == 0)
         return series_make(family, labels);
 
-    size_t cost = family->type == METRIC_HISTOGRAM ? HISTOGRAM_SERIES : 1;
+    size_t cost = cost_of(family);
     size_t spared = shard < 0 ? 0 : metrics->max_series / 16;
     if (metrics->series_count + cost + spared <= metrics->max_series) {
         series = series_make(family, labels);
-        if (series != NULL)
+        if (series != NULL) {
+            series->is_capped = true;
             metrics->series_count += cost;
+        }
         return series;
     }
     metrics->dropped++;
@@ -496,12 +516,27 @@ static void render_histogram(const struct family *family,
     buffer_printf(out, "%llu\n", (unsigned long long)total);
 }
 
-static void render_series(const struct family *family, const struct series *series,
-                          struct buffer *out)
+/* A retired series counts against the cap again, even if that exceeds it. */
+static void revive(struct metrics *metrics, const struct family *family,
+                   struct series *series)
+{
+    if (series->state == SERIES_RETIRED) {
+        metrics->retired_count--;
+        metrics->series_count += cost_of(family);
+    }
+    series->state = SERIES_LIVE;
+}
+
+static void render_series(struct metrics *metrics, const struct family *family,
+                          struct series *series, struct buffer *out)
 {
     struct metric_reading reading;
 
     read_series(family, series, &reading);
+    if (series->state == SERIES_RETIRED && reading.value == series->orphaned_value)
+        return;
+    if (series->state == SERIES_RETIRED)
+        revive(metrics, family, series);
     if (family->type == METRIC_HISTOGRAM) {
         render_histogram(family, &reading, out);
         return;
@@ -545,6 +580,46 @@ void metrics_each(struct metrics *metrics, const char *name,
     pthread_mutex_unlock(&metrics->lock);
 }
 
+static void age_orphan(struct metrics *metrics, const struct family *family,
+                       struct series *series)
+{
+    struct metric_reading reading;
+
+    read_series(family, series, &reading);
+    /* Such a gauge still counts something, such as the tunnels of a deleted Route. */
+    const bool is_in_use =
+        family->type == METRIC_GAUGE && reading.value != 0 && reading.value != HIDDEN;
+    if (series->state == SERIES_LIVE || reading.value != series->orphaned_value ||
+        is_in_use) {
+        revive(metrics, family, series);
+        series->state = SERIES_ORPHANED;
+        series->orphaned_value = reading.value;
+    } else if (series->state == SERIES_ORPHANED &&
+               metrics->retired_count < metrics->max_series * RETIRED_FACTOR) {
+        series->state = SERIES_RETIRED;
+        metrics->retired_count++;
+        metrics->series_count -= cost_of(family);
+    }
+}
+
+void metrics_retire(struct metrics *metrics,
+                    bool (*is_orphaned)(void *owner, struct slice labels), void *owner)
+{
+    unsigned visited = 0;
+
+    pthread_mutex_lock(&metrics->lock);
+    for (struct family *family = metrics->families; family != NULL; family = family->next) {
+        for (struct series *series = family->first; series != NULL; series = series->next) {
+            if (series->is_capped && is_orphaned(owner, series->labels))
+                age_orphan(metrics, family, series);
+            else
+                revive(metrics, family, series);
+            yield_lock(metrics, &visited);
+        }
+    }
+    pthread_mutex_unlock(&metrics->lock);
+}
+
 static void render_head(struct buffer *out, struct slice name, const char *help,
                         const char *type)
 {
@@ -571,7 +646,7 @@ void metrics_render(struct metrics *metrics, struct buffer *out)
             continue;
         render_head(out, family->name, family->help, types[family->type]);
         for (struct series *series = family->first; series != NULL; series = series->next) {
-            render_series(family, series, out);
+            render_series(metrics, family, series, out);
             yield_lock(metrics, &rendered);
         }
     }

@@ -60,6 +60,13 @@ void metric_label(struct buffer *labels, const char *key, struct slice value);
  * deleted. Call it on the thread that sets them. */
 void metrics_hide(struct metrics *metrics, const char *name);
 
+/* Retires the series that two calls in a row find orphaned and unchanged. A retired series
+ * is not rendered and does not count against the cap; metrics_each() still visits it. Its
+ * cells stay valid, and it returns when its value changes or it is no longer orphaned. Any
+ * thread. `is_orphaned` is called under the lock. */
+void metrics_retire(struct metrics *metrics,
+                    bool (*is_orphaned)(void *owner, struct slice labels), void *owner);
+
 static inline void metric_add(struct metric_cell *cell, uint64_t n)
 {
     /* One writer: a load and a store cost less than a locked add. */
