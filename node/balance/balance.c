@@ -470,22 +470,22 @@ static const struct balance_member *pick_round_robin(const struct balance_reques
     return chosen;
 }
 
-void balance_skip_turns(const struct balance_set *set, struct endpoint_live *const *lives,
-                        uint32_t count)
+void balance_start_at_random(const struct balance_set *set,
+                             struct endpoint_live *const *lives, struct rng *rng)
 {
+    const struct balance_request request = {.set = set, .rng = rng};
+
     for (uint32_t t = 0; t < set->tier_count; t++) {
         const struct balance_tier *tier = &set->tiers[t];
-        for (uint32_t turn = 0; turn < count; turn++) {
-            struct endpoint_live *chosen = NULL;
-            for (uint32_t i = tier->begin; i < tier->end; i++) {
-                struct endpoint_live *live = lives[set->members[i].index];
-                live->round += (int64_t)set->members[i].weight * ENDPOINT_SHARE_ALL;
-                if (chosen == NULL || live->round > chosen->round)
-                    chosen = live;
-            }
-            if (chosen != NULL)
-                chosen->round -= (int64_t)tier->weight * ENDPOINT_SHARE_ALL;
-        }
+        const uint32_t count = tier->end - tier->begin;
+        const struct balance_member *first = draw(&request, tier);
+        const uint32_t offset = (uint32_t)(first - set->members) - tier->begin;
+        /* These amounts are too small to do more than break ties. */
+        for (uint32_t i = 0; i < count; i++)
+            lives[set->members[tier->begin + (offset + i) % count].index]->round =
+                count - i;
+        if (!tier->same_weights)
+            lives[first->index]->round += (int64_t)tier->weight * ENDPOINT_SHARE_ALL;
     }
 }
 

@@ -113,10 +113,10 @@ struct balance_request {
  * a tier if most members are ineligible, for round robin, if weights differ and cost
  * decides, and for hash if the key's endpoint is busy. */
 uint32_t balance_pick(const struct balance_request *request);
-/* Advances round robin in every tier as if `count` requests had been sent. `lives` is
+/* Makes round robin begin, in every tier, at a member that is drawn by weight. `lives` is
  * indexed by endpoint. */
-void balance_skip_turns(const struct balance_set *set, struct endpoint_live *const *lives,
-                        uint32_t count);
+void balance_start_at_random(const struct balance_set *set,
+                             struct endpoint_live *const *lives, struct rng *rng);
 /* Whether balance_pick would find a member if none were at its limit. */
 bool balance_has_candidate(const struct balance_request *request);
 /* Whether the request is the trial that this endpoint is due. */

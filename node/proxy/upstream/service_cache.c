@@ -11,8 +11,6 @@
 
 #include <stdlib.h>
 
-#define SKIPPED_TURNS_MAX 600u /* a multiple of most small sums of weights */
-
 /* ---- entries ---- */
 
 static bool configure(struct endpoint *endpoint, const struct target_service *target,
@@ -189,8 +187,7 @@ static struct worker_config_service *add_for_request(struct worker *worker,
 
     if (entry != NULL && worker->pool.service_cache.has_evicted &&
         target->balance == BALANCE_ROUND_ROBIN)
-        balance_skip_turns(&target->balance_set, entry->lives,
-                           (uint32_t)rng_below(&worker->rng, SKIPPED_TURNS_MAX));
+        balance_start_at_random(&target->balance_set, entry->lives, &worker->rng);
     return entry;
 }
 
