@@ -447,8 +447,9 @@ static void file_check_done(struct job *job)
     publish_state(control)->is_looking = false;
     if (control->is_ending || control->is_draining)
         return;
-    if (publish_state(control)->is_stale || publish_state(control)->has_wanted)
-        publish_again(control);
+    publish_state(control)->has_wanted |= publish_state(control)->is_stale;
+    if (publish_state(control)->has_wanted)
+        publish_start(control);
 }
 
 /* The file check and compiles exclude each other, because both read the caches. */
