@@ -61,7 +61,7 @@ def with_routes(port: int, size: int) -> list[Resource]:
 
 
 def settled_mb(node: Node) -> list[float]:
-    time.sleep(5)  # old revisions are freed in the background
+    time.sleep(8)  # the node returns free memory twice, in the first 6 s after a large change
     return [node.resident_mb()]
 
 
