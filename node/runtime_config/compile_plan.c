@@ -385,6 +385,9 @@ size_t compile_plan_expected_bytes(const struct route_spec *spec)
         return 0;
     return arena_rounded(sizeof(struct plan_options)) +
            spec->split.count * arena_rounded(sizeof(struct plan_split)) +
+           (spec->respond == NULL && spec->redirect == NULL
+                ? 0
+                : arena_rounded(sizeof(struct plan_response))) +
            (spec->rewrite == NULL ? 0 : arena_rounded(sizeof(struct plan_rewrite)));
 }
 
@@ -399,7 +402,7 @@ enum result compile_plan(struct compile *compile, const struct resource *resourc
                          const struct router_route *route, struct plan *ret_plan,
                          struct error *err)
 {
-    /* What compile_bulkhead() makes of the defaults: no limit, and so no queue. */
+    /* The bulkhead has no limit, and so no queue. */
     static const struct plan_options defaults = {.bulkhead = {.exempts_streams = true}};
     const struct route_spec *spec = resource->route;
 
