@@ -28,7 +28,7 @@
 #define SERIES_PER_LOCK 64u /* series rendered each time the lock is held */
 
 /* Retired series still use memory. Beyond this multiple of the cap, none is retired. */
-#define RETIRED_FACTOR 4u
+#define RETIRED_FACTOR 16u
 
 /* Marks a hidden gauge. No real sum reaches this value. */
 #define HIDDEN ((uint64_t)1 << 63)
@@ -71,7 +71,7 @@ struct shard {
 struct metrics {
     pthread_mutex_t lock;
     size_t max_series, series_count; /* series counted against the cap */
-    size_t retired_count;            /* a histogram counts as one here */
+    size_t retired_count;            /* counted in the same way */
     struct family *families;
     struct table by_name;
     struct shard *shards; /* by shard + 1 */
@@ -521,7 +521,7 @@ static void revive(struct metrics *metrics, const struct family *family,
                    struct series *series)
 {
     if (series->state == SERIES_RETIRED) {
-        metrics->retired_count--;
+        metrics->retired_count -= cost_of(family);
         metrics->series_count += cost_of(family);
     }
     series->state = SERIES_LIVE;
@@ -586,9 +586,10 @@ static void age_orphan(struct metrics *metrics, const struct family *family,
     struct metric_reading reading;
 
     read_series(family, series, &reading);
-    /* Such a gauge still counts something, such as the tunnels of a deleted Route. */
+    /* A worker's gauge may still count something, such as the tunnels of a deleted Route.
+     */
     const bool is_in_use =
-        family->type == METRIC_GAUGE && reading.value != 0 && reading.value != HIDDEN;
+        family->type == METRIC_GAUGE && series->cell_count > 1 && reading.value != 0;
     if (series->state == SERIES_LIVE || reading.value != series->orphaned_value ||
         is_in_use) {
         revive(metrics, family, series);
@@ -597,7 +598,7 @@ static void age_orphan(struct metrics *metrics, const struct family *family,
     } else if (series->state == SERIES_ORPHANED &&
                metrics->retired_count < metrics->max_series * RETIRED_FACTOR) {
         series->state = SERIES_RETIRED;
-        metrics->retired_count++;
+        metrics->retired_count += cost_of(family);
         metrics->series_count -= cost_of(family);
     }
 }

@@ -45,6 +45,6 @@ void doctor_check_metrics(struct findings *findings)
     if (metrics_is_dropping(findings->control->options.metrics))
         findings_add(findings, SEVERITY_WARNING, "metric_series_dropped", "metrics",
                      "raise telemetry.metrics.maxSeries of the Cluster",
-                     "metric series are dropped: new ones are counted as _other because "
-                     "maxSeries is reached");
+                     "metric series are dropped: some are counted as _other because "
+                     "maxSeries was reached");
 }

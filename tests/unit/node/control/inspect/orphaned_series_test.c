@@ -92,6 +92,26 @@ static void only_series_of_deleted_objects_are_retired(void **state)
         assert_int_equal(shows(series[i].labels), series[i].stays);
 }
 
+static void endpoints_of_a_large_service_are_found_by_name(void **state)
+{
+    struct buffer yaml;
+
+    (void)state;
+    buffer_init(&yaml, 0);
+    buffer_printf(&yaml,
+                  GW "kind: Service\nmetadata: {name: large}\nspec:\n  endpoints:\n");
+    for (unsigned i = 1; i <= 100; i++)
+        buffer_printf(&yaml, "  - {name: e%u, address: '10.0.1.%u:80'}\n", i, i);
+    buffer_append_byte(&yaml, '\0');
+    put_object(&catalog, yaml.data);
+    buffer_deinit(&yaml);
+    count("service=\"large\",endpoint=\"e100\"");
+    count("service=\"large\",endpoint=\"e101\"");
+    run_passes(2);
+    assert_true(shows("e100"));
+    assert_false(shows("e101"));
+}
+
 static void a_series_stays_while_it_changes_and_returns_when_it_does(void **state)
 {
     (void)state;
@@ -106,14 +126,16 @@ static void a_series_stays_while_it_changes_and_returns_when_it_does(void **stat
     assert_true(shows("{route=\"old\"} 4\n"));
 }
 
-static void a_gauge_stays_until_it_is_zero_and_returns_with_its_object(void **state)
+static void a_worker_gauge_stays_until_it_is_zero_and_returns_with_its_object(void **state)
 {
     struct metric_cell *open =
-        metrics_gauge(metrics, "gw_b", "B.", SLICE("route=\"old\""), -1);
+        metrics_gauge(metrics, "gw_b", "B.", SLICE("route=\"old\""), 0);
 
     (void)state;
     metric_set(open, 1);
+    metric_set(metrics_gauge(metrics, "gw_state", "C.", SLICE("service=\"old\""), -1), 1);
     run_passes(3);
+    assert_false(shows("service=\"old\""));
     assert_true(shows("route=\"old\""));
     metric_set(open, 0);
     run_passes(2);
@@ -123,18 +145,18 @@ static void a_gauge_stays_until_it_is_zero_and_returns_with_its_object(void **st
     assert_true(shows("route=\"old\""));
 }
 
-static void retired_series_free_the_cap_up_to_four_times(void **state)
+static void retired_series_free_the_cap_up_to_sixteen_times(void **state)
 {
     char labels[32];
     unsigned created = 0;
 
     (void)state;
-    for (; created < 10 * CAP && !metrics_is_dropping(metrics); created++) {
+    for (; created < 20 * CAP && !metrics_is_dropping(metrics); created++) {
         snprintf(labels, sizeof labels, "route=\"r%u\"", created);
         count(labels);
         run_passes(1);
     }
-    assert_int_equal(created, 5 * CAP + 1);
+    assert_int_equal(created, 17 * CAP + 1);
     assert_true(shows("{route=\"_other\"} 1\n"));
 }
 
@@ -143,9 +165,10 @@ int main(void)
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
     const struct CMUnitTest tests[] = {
         TEST(only_series_of_deleted_objects_are_retired),
+        TEST(endpoints_of_a_large_service_are_found_by_name),
         TEST(a_series_stays_while_it_changes_and_returns_when_it_does),
-        TEST(a_gauge_stays_until_it_is_zero_and_returns_with_its_object),
-        TEST(retired_series_free_the_cap_up_to_four_times),
+        TEST(a_worker_gauge_stays_until_it_is_zero_and_returns_with_its_object),
+        TEST(retired_series_free_the_cap_up_to_sixteen_times),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
