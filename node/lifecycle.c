@@ -293,8 +293,9 @@ enum result node_run(struct node *node, struct error *err)
     node->control = NULL;
     control_close(control);
     stop_files(node);
-    for (size_t i = 0; i < node->before_count; i++)
-        control_close(node->before[i]);
+    /* Newest first, because later control planes borrow the first one's TLS contexts. */
+    for (size_t i = node->before_count; i > 0; i--)
+        control_close(node->before[i - 1]);
     uv_run(&node->loop, UV_RUN_DEFAULT);
     worker_pool_free_shared_counters(&node->worker_pool);
     uv_loop_close(&node->loop);

@@ -52,7 +52,8 @@ request_count=$(($(wc -l <requests) - first_request))
 probe_count=$(($(probes) - first_probe))
 note "$probe_count probes sent $request_count requests"
 check "the upstream is still checked" [ "$request_count" -gt 0 ]
-check "with less than one request for ten probes" [ $((10 * request_count)) -lt "$probe_count" ]
+# Requests grow with time, so the bound allows for the whole 60 s. Without sharing, each probe sends one.
+check "probes share their requests" [ $((2 * request_count)) -lt "$probe_count" ]
 
 rm broken
 check "all endpoints recover" wait_until 60 all_are up

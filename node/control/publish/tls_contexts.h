@@ -5,8 +5,8 @@
  * rebuilds none. If a file or key becomes unreadable while the configuration is
  * unchanged, the previous context stays in use and the problem is logged, so that the
  * listener keeps serving. A Certificate without usable content is left out of its
- * Listeners. A Listener fails only if it has no usable Certificate, or if its own settings,
- * such as clientCa, cannot be loaded.
+ * Listeners, and every compile retries it. A Listener fails only if it has no usable
+ * Certificate, or if its own settings, such as clientCa, cannot be loaded.
  *
  * One compile at a time uses it, on the thread pool. Between compiles, the loop may
  * use it. */

@@ -47,7 +47,8 @@ enum result tls_handover_check(struct control *control, struct error *err)
     struct slice name;
     bool is_complete = true;
 
-    if (!hot_restart_state_is_new_process())
+    /* An old process that sent no state would lose the content too when it resumes. */
+    if (!hot_restart_state_is_new_process() || !hot_restart_state_knows_peers())
         return GW_OK;
     table_init(&tolerated);
     unpack_reader_init(&reader, hot_restart_state_unusable_certificates());

@@ -1,5 +1,5 @@
-/* Keeps a hot restart from losing certificates. A running process serves the last good
- * content of a file that has become unreadable, and a new process cannot.
+/* Keeps a hot restart from losing the certificates of Listeners. A running process serves
+ * the last good content of a file that has become unreadable, and a new process cannot.
  *
  * The new process refuses to take over if it would serve less than the old one. The old
  * process then opens another control plane, which continues with the TLS contexts of the
