@@ -316,14 +316,27 @@ static void accept_unidentified(struct peers *peers, int fd)
     list_append(&peers->strangers, &link->member_link);
 }
 
+static void accept_waiting(struct peers *peers)
+{
+    int fd;
+
+    while ((!peers->is_large || peers->accept_count < PEERS_HANDSHAKES_PER_TICK) &&
+           (fd = accept_queue_take(&peers->accepted, loop_now_ms(peers->loop))) >= 0) {
+        peers->accept_count++;
+        accept_unidentified(peers, fd);
+    }
+}
+
 static void on_known(void *owner, int fd, bool is_relay)
 {
     struct peers *peers = owner;
 
-    if (is_relay)
+    if (is_relay) {
         peers->events->on_relay(peers->owner, fd);
-    else
-        accept_unidentified(peers, fd);
+        return;
+    }
+    accept_queue_add(&peers->accepted, fd, loop_now_ms(peers->loop));
+    accept_waiting(peers);
 }
 
 static void on_accepted(struct listener *listener, int fd, void *owner)
@@ -332,7 +345,7 @@ static void on_accepted(struct listener *listener, int fd, void *owner)
 
     (void)listener;
     if (peers->events->on_relay == NULL)
-        accept_unidentified(peers, fd);
+        on_known(peers, fd, false);
     else
         alpn_mux_take(&peers->alpn_mux, fd);
 }
@@ -361,6 +374,7 @@ void peers_close(struct peers *peers)
     peers->is_closing = true;
     listener_close(&peers->listener, NULL);
     alpn_mux_close(&peers->alpn_mux);
+    accept_queue_clear(&peers->accepted);
     list_each (&peers->strangers, link)
         link_close(container_of(link, struct link, member_link), GW_CLOSED,
                    "this node is shutting down");
@@ -447,6 +461,17 @@ static bool is_forgotten(const struct peers *peers, const struct peer *peer)
            peer->dialling[1] == NULL;
 }
 
+static bool may_dial(struct peers *peers, const struct peer *peer)
+{
+    if (!peers->is_large || peer->is_voter)
+        return true;
+    if (peers->dial_count == PEERS_HANDSHAKES_PER_TICK)
+        return false;
+    peers->dial_count++;
+    peers->first_slot = (size_t)(peer - peers->items);
+    return true;
+}
+
 /* Only the node that dialled a link closes it as unused. If the peer still needs the link,
  * because it knows other voters, it dials one of its own, and that one stays. */
 static void maintain_links(struct peers *peers, struct peer *peer, uint64_t now_ms)
@@ -466,7 +491,8 @@ static void maintain_links(struct peers *peers, struct peer *peer, uint64_t now_
             if (link->is_dialled && now_ms >= peer->used_until_ms)
                 link_close(link, GW_CLOSED, "the connection is not in use");
         } else if (is_wanted && cuts == 0 && peer->dialling[class] == NULL &&
-                   peer->address[0] != '\0' && now_ms >= peer->redial_ms[class]) {
+                   peer->address[0] != '\0' && now_ms >= peer->redial_ms[class] &&
+                   may_dial(peers, peer)) {
             dial(peers, peer, class);
         }
     }
@@ -476,8 +502,10 @@ void peers_tick(struct peers *peers, uint64_t now_ms)
 {
     if (peers->is_closing)
         return;
-    for (size_t i = 0; i < peers->slot_count; i++) {
-        struct peer *peer = &peers->items[i];
+    peers->dial_count = peers->accept_count = 0;
+    accept_waiting(peers);
+    for (size_t i = 0, first = peers->first_slot; i < peers->slot_count; i++) {
+        struct peer *peer = &peers->items[(first + i) % peers->slot_count];
         if (peer->id == 0 || peer->id == peers->ours.id)
             continue;
         if (is_forgotten(peers, peer)) {

@@ -17,6 +17,7 @@
 #include "net/stream/alpn_mux.h"
 #include "raft/fsm/fault_point.h"
 #include "raft/rules/clones.h"
+#include "raft/transport/accept_queue.h"
 #include "raft/transport/link.h"
 #include "raft/transport/peer_types.h"
 
@@ -60,6 +61,11 @@ struct peers_events {
     void (*on_relay)(void *owner, int fd);
 };
 
+/* In a large cluster, a node starts at most this many handshakes per tick in each
+ * direction. Hundreds at once would stall a voter's loop until its links time out, and then
+ * repeat. Dials to voters are exempt, because the quorum depends on them. */
+#define PEERS_HANDSHAKES_PER_TICK 4u
+
 struct peers {
     struct loop *loop;
     struct tls_context *server, *client; /* owned references */
@@ -78,6 +84,10 @@ struct peers {
     struct list_link
         strangers; /* links before their hello, join links, and one-off dials */
     size_t unidentified_count;
+    /* A large cluster paces its handshakes. These counts start again at each tick. */
+    unsigned dial_count, accept_count;
+    size_t first_slot; /* where the next tick begins, so that every peer gets its turn */
+    struct accept_queue accepted;
     struct buffer status; /* ours */
     uint64_t nodes_visible, status_sent_ms;
     uint64_t join_next, join_tokens, join_refilled_ms;

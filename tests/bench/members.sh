@@ -19,8 +19,8 @@ export GW_BIN=${GW_BIN:?GW_BIN names the directory of gwd and gwctl} GW_ROOT=${h
 seconds=${GW_SECONDS:-10} changes=${GW_CHANGES:-20}
 
 fail() {
-    echo "members: $nodes nodes: $*" >&2
-    gw 1 doctor 2>&1 | head -n 20 >&2
+    echo "members: $nodes nodes: $*"
+    gw 1 doctor 2>&1 | head -n 20
     exit 1
 }
 row() { printf '%5s  %-48s %10s %s\n' "$nodes" "$@"; }
@@ -157,7 +157,7 @@ measure() (
     measure_idle
     measure_changes
     measure_verdict
-    measure_recovery 2> >(grep -v ' Killed ' >&2)
+    measure_recovery 2>/dev/null # bash reports every process that it kills
 )
 
 [ $# -gt 0 ] || set -- 10 100

@@ -485,6 +485,28 @@ static void a_standby_of_a_large_cluster_dials_other_standbys_on_demand(void **s
     assert_non_null(peers_find(&peers, 250)->dialling[PEER_BULK]);
 }
 
+static void a_voter_of_a_large_cluster_paces_its_dials(void **state)
+{
+    (void)state;
+    set_members(250, 1);
+    assert_int_equal(peers.link_count, PEERS_HANDSHAKES_PER_TICK);
+    for (unsigned tick = 1; tick * PEERS_HANDSHAKES_PER_TICK < 2 * 249; tick++)
+        peers_tick(&peers, loop_now_ms(&loop));
+    assert_int_equal(peers.link_count, 2 * 249);
+}
+
+static void a_large_cluster_paces_the_handshakes_that_it_accepts(void **state)
+{
+    (void)state;
+    set_members(250, 1);
+    while (peers.link_count < 20)
+        peers_tick(&peers, loop_now_ms(&loop));
+    const size_t dialled = peers.link_count; /* all to this node's own address */
+    cast_until(&uv, peers.accepted.count == dialled - PEERS_HANDSHAKES_PER_TICK);
+    peers_tick(&peers, loop_now_ms(&loop));
+    assert_int_equal(peers.accepted.count, dialled - 2 * (size_t)PEERS_HANDSHAKES_PER_TICK);
+}
+
 static void report_node_40(uint64_t age_ms, bool is_connected, struct slice status)
 {
     const size_t before = statuses;
@@ -681,6 +703,8 @@ int main(void)
         STORY(a_second_hello_ends_the_link),
         STORY(every_node_of_a_small_cluster_dials_all_others),
         STORY(a_standby_of_a_large_cluster_dials_other_standbys_on_demand),
+        STORY(a_voter_of_a_large_cluster_paces_its_dials),
+        STORY(a_large_cluster_paces_the_handshakes_that_it_accepts),
         STORY(a_standby_learns_of_other_standbys_from_a_voter),
         STORY(a_promoted_standby_still_sees_the_other_standbys),
         STORY(a_peer_stays_connected_when_it_is_promoted),
