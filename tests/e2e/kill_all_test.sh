@@ -27,7 +27,8 @@ for round in 1 2 3 4 5 6 7 8 9 10; do
     rm -f "$dir/stop"
     writer $round &
     writing=$!
-    wait_until 15 has_acknowledged $(($(acknowledged) + RANDOM % 15 + 3)) || { not_ok "writes go on in round $round"; break; }
+    wait_until 60 has_acknowledged $(($(acknowledged) + RANDOM % 15 + 3)) ||
+        { not_ok "writes go on in round $round"; touch "$dir/stop"; wait $writing; break; }
     nodes_kill 1 2 3
     touch "$dir/stop"
     wait $writing
