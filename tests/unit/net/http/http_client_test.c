@@ -222,6 +222,7 @@ static void an_early_response_to_a_large_request_is_read(void **state)
     (void)state;
 
     request.body = slice_of(large, sizeof large);
+    options.timeout_ms = 60000; /* copying the body is slow under a sanitizer */
     server_open(&server);
     assert_non_null(strstr(send_to(&server, "/"), "unexpected HTTP status 429"));
     assert_int_equal(got.retry_after_ms, 7000);
