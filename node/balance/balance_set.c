@@ -38,8 +38,8 @@ static bool build_ring(struct arena *arena, const struct balance_member *members
     return hash_ring_build(arena, owners, count, &tier->ring);
 }
 
-/* The lowest rank from `least` on that has a member; UINT32_MAX: there is none. Ranks are
- * few, so a pass for each costs less than sorting. */
+/* Returns the lowest rank of an endpoint with weight that is at least `least`, or
+ * UINT32_MAX. There are few ranks, so one pass for each costs less than sorting. */
 static uint32_t next_rank(const struct balance_input *inputs, uint32_t count,
                           uint32_t least)
 {
